@@ -42,6 +42,7 @@ import {
   type TopicSummary,
 } from './sdk/client-options.ts'
 import { type Lock, type LockOptions, tenureOf } from './sdk/locks/locks.ts'
+import type { Terms } from './sdk/publish/publish-call.ts'
 import { PublishQueue } from './sdk/publish/queue.ts'
 import { Pusher } from './sdk/push/push.ts'
 import type { PushOptions } from './sdk/push/push-options.ts'
@@ -122,8 +123,11 @@ export class Sekali {
     const all = this.#shards.map((client) => ({ client, connection: client.#connection }))
     const list = shards ? new ShardList(all, this.#connection) : null
     this.#publishes = new PublishQueue(this.#connection, list, { inOrder, outbox, onRefused })
+    // A job whose results are not stored runs again, so the outbox must not keep them.
+    const publishResults = (events: readonly EventInput[], span: Span) =>
+      this.#publish(events, span, { mayOutlast: false })
     this.#target = list
-      ? router(list, this.#connection, (events, span) => this.#publish(events, span))
+      ? router(list, this.#connection, publishResults)
       : oneCluster(this.#connection, this.#makeId)
     this.retention = this.#target.retention
     this.queue = this.#target.queue
@@ -154,7 +158,8 @@ export class Sekali {
     const options = givenOptions ? checked('publish()', givenOptions, PUBLISH_OPTIONS) : {}
     const list: readonly EventInput[] = Array.isArray(given) ? given : [given as EventInput]
     const span = this.#connection.span(options, tenureOf(options.ifHeld))
-    const results = await this.#publish(list, span, options.ifHeld)
+    const { ifHeld } = options
+    const results = await this.#publish(list, span, { ifHeld, mayOutlast: ifHeld === undefined })
     return Array.isArray(given) ? results : results[0]!
   }
 
@@ -506,11 +511,11 @@ export class Sekali {
     return worker
   }
 
-  #publish(list: readonly EventInput[], span: Span, ifHeld?: Lock): Promise<Published[]> {
+  #publish(list: readonly EventInput[], span: Span, terms: Terms): Promise<Published[]> {
     const events = list.map((event, index) =>
       encodeEvent(event, index, this.#makeId, this.#connection.payloads),
     )
     if (events.length === 0) return Promise.resolve([])
-    return this.#connection.run(() => this.#publishes.send(events, span, ifHeld), events)
+    return this.#connection.run(() => this.#publishes.send(events, span, terms), events)
   }
 }

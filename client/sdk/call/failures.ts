@@ -29,7 +29,6 @@ const EVENT_FAULTS: ReadonlySet<ErrorCode> = new Set([
   'batch_too_large',
   'malformed_json',
   'invalid_request',
-  'other_shard',
 ])
 
 /** `error` is null if the response is not sekali's. */

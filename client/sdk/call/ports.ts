@@ -54,7 +54,7 @@ export function systemPorts(options: TransportOptions = {}): Ports {
         if (performance.now() - dueMs < LATE_MS) callback()
         else timer = setTimeout(callback, 0)
       }
-      let timer = setTimeout(fire, Math.min(Math.ceil(ms), TIMER_MS_MAX))
+      let timer = setTimeout(fire, Math.min(Math.max(0, Math.ceil(ms)), TIMER_MS_MAX))
       return () => clearTimeout(timer)
     },
     random: Math.random,

@@ -5,7 +5,7 @@
 // topics go on, unless the client keeps the order.
 
 import { SekaliError } from '../../errors.ts'
-import { isFaultOfEvent } from '../call/failures.ts'
+import { isElsewhere, isFaultOfEvent } from '../call/failures.ts'
 import type { Span } from '../call/span.ts'
 import type { KeptEvent } from '../publish/keeper.ts'
 import { type Resends, type Sender, SHARED_EVENTS_MAX } from '../publish/sender.ts'
@@ -20,6 +20,8 @@ export interface Source {
   read(from: number, count: number): Promise<{ events: readonly KeptEvent[]; next: number }>
   remove(events: readonly KeptEvent[]): void
   refuse(event: KeptEvent, error: SekaliError): Promise<void>
+  /** Asks the nodes again for the shard of the event. */
+  hasMoved(event: KeptEvent): Promise<boolean>
   warn(text: string): void
   fail(error: unknown): void
 }
@@ -82,9 +84,11 @@ export class Backlog implements Resends {
     if (error.retryable) return
     // The parts shrink until the refused event is the first one.
     this.#eventsMax = index || Math.ceil(rest.length / 2)
-    if (!isFaultOfEvent(error)) {
-      if (!index) await this.#insist(first, error)
-    } else if (index === 0 || rest.length === 1) await this.#source.refuse(first, error)
+    if (isFaultOfEvent(error)) {
+      if (index === 0 || rest.length === 1) await this.#source.refuse(first, error)
+    } else if (!index && !(isElsewhere(error) && (await this.#source.hasMoved(first)))) {
+      await this.#insist(first, error)
+    }
   }
 
   async #insist(event: KeptEvent, { code, message }: SekaliError): Promise<void> {

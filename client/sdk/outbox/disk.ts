@@ -1,7 +1,16 @@
 // What the outbox needs of a disk. The model test replaces it with one that fails and loses power.
 
 import { constants } from 'node:fs'
-import { appendFile, type FileHandle, mkdir, open, realpath, rename, rm } from 'node:fs/promises'
+import {
+  appendFile,
+  type FileHandle,
+  mkdir,
+  open,
+  realpath,
+  rename,
+  rm,
+  stat,
+} from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { takeLock } from './lock.ts'
 
@@ -28,6 +37,8 @@ export interface Disk {
   open(path: string): Promise<DiskFile>
   /** Resolves when the new name is durable. */
   rename(from: string, to: string): Promise<void>
+  /** 0 for a missing file. */
+  sizeOf(path: string): Promise<number>
   /** A missing file is no error. */
   remove(path: string): Promise<void>
 }
@@ -54,6 +65,14 @@ export const systemDisk: Disk = {
   async rename(from, to) {
     await rename(from, to)
     await syncDirectory(dirname(to))
+  },
+  async sizeOf(path) {
+    try {
+      return (await stat(path)).size
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return 0
+      throw error
+    }
   },
   remove: (path) => rm(path, { force: true }),
 }

@@ -179,10 +179,12 @@ export class OutboxFile {
 
   async #writeNow(): Promise<void> {
     const line = lineOf(this.#added, this.#done)
+    const hasOlder = this.kept.size > this.#added.length
     this.#added = []
     this.#done = []
     this.#nextWrite = null
     try {
+      if (this.#failure === null) await this.#restoreIfGone(hasOlder)
       const isLarge = this.#file.size > this.#settings.compactBytesMin
       if (this.kept.size === 0 && (isLarge || this.#failure !== null)) return await this.#empty()
       if (this.#failure !== null) throw this.#failure
@@ -197,6 +199,15 @@ export class OutboxFile {
       this.#failure ??= new OutboxError('outbox_failed', detail, { cause })
       throw this.#failure
     }
+  }
+
+  /** A cleaner of temporary files may delete or empty the file. A write would then be lost at the next start. */
+  async #restoreIfGone(hasOlder: boolean): Promise<void> {
+    const size = await this.#settings.disk.sizeOf(this.#locked.path)
+    if (size === this.#file.size) return
+    if (size > 0) throw new Error('another program has changed it')
+    if (!hasOlder) this.#blocks = new Blocks(this.#settings.blockBytes)
+    await this.#replace(await this.#copyKept())
   }
 
   async #empty(): Promise<void> {

@@ -69,6 +69,12 @@ async function takeIn(folder: string, prefix: string): Promise<Unlock | null> {
     }
     state = 'has'
     return unlock
+  } catch (error) {
+    await unlock()
+    // Another process has asked before this socket listened, and has removed it.
+    const { code, syscall } = error as NodeJS.ErrnoException
+    if (code === 'ENOENT' && syscall === 'uv_pipe_chmod') return null
+    throw error
   } finally {
     short.remove()
   }
@@ -98,8 +104,9 @@ function ask(name: string): Promise<State> {
 function listen(server: Server, name: string): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once('error', reject)
-    // Other users may ask, too. The lock alone must not keep the program running.
-    server.listen({ path: name, writableAll: true }, resolve).unref()
+    // Other users may ask, too. The lock alone must not keep the program running. Unless it is exclusive,
+    // node:cluster closes it when a worker begins to stop.
+    server.listen({ path: name, writableAll: true, exclusive: true }, resolve).unref()
   })
 }
 

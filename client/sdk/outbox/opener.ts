@@ -7,6 +7,7 @@ import type { Span } from '../call/span.ts'
 import { type FileSettings, OutboxFile } from './file.ts'
 
 const POLL_MS = 100
+const AFTER_FAILURE_MS = 10_000
 
 interface Waiter {
   readonly span: Span
@@ -55,7 +56,6 @@ export class Opener {
     this.#attempt ??= this.#open()
   }
 
-  /** After a failure, the next call tries again. */
   async #open(): Promise<void> {
     const { ports } = this.#connection
     const { outbox: settings } = ports as { readonly outbox?: Partial<FileSettings> }
@@ -66,13 +66,20 @@ export class Opener {
         file = await OutboxFile.open(this.#name, settings)
       }
       if (file !== null) this.#opened(file)
-      else if (!this.#isClosed) this.#cancelIdle = ports.whenIdle?.(POLL_MS, () => this.#begin())
+      else this.#beginWhenIdle(POLL_MS)
     } catch (error) {
       this.#warn(`cannot open its outbox: ${(error as Error).message}`)
       for (const { reject } of this.#waiters) reject(error)
       this.#waiters.clear()
+      // The search for damage reads the whole file, so only a call repeats it.
+      if (!(error instanceof OutboxError)) this.#beginWhenIdle(AFTER_FAILURE_MS)
     }
     this.#attempt = null
+  }
+
+  #beginWhenIdle(ms: number): void {
+    if (!this.#isClosed)
+      this.#cancelIdle = this.#connection.ports.whenIdle?.(ms, () => this.#begin())
   }
 
   #opened(file: OutboxFile): void {

@@ -7,7 +7,6 @@ import { Deferred } from '../base/deferred.ts'
 import { type EncodedEvent, withFixedTime } from '../base/encode.ts'
 import { warn } from '../base/guarded.ts'
 import { PublishError } from '../base/outcome.ts'
-import { isElsewhere } from '../call/failures.ts'
 import type { Span } from '../call/span.ts'
 import type { Added, Keeper, KeeperOptions, KeptEvent, ShardMap } from '../publish/keeper.ts'
 import { Backlog } from './backlog.ts'
@@ -16,7 +15,7 @@ import type { Numbered } from './lines.ts'
 import { NumberSet } from './number-set.ts'
 import { Opener } from './opener.ts'
 
-/** While `onRefused` is busy with so many events, the backlog waits. */
+/** While `onRefused` is busy with so many events, further ones go to the file of refused events. */
 const REPORTS_MAX = 1_000
 const MAP_PAUSE_MS = 100
 
@@ -40,13 +39,16 @@ export class Outbox implements Keeper {
     const deadlineMs = Number.POSITIVE_INFINITY
     this.#options = options
     this.#span = connection.span({ deadlineMs, signal: this.#closing.signal })
+    // Like that of a worker, the loop goes on if `onRetry` throws.
+    this.#span.outages = connection.caller.outages
     this.#backlogs = routes.senders.map(
       (sender, shard) =>
         new Backlog(sender, {
           span: this.#span,
           read: (from, count) => this.#read(shard, from, count),
           remove: (events) => void this.remove(events),
-          refuse: (event, error) => this.#refuse(shard, event, error),
+          refuse: (event, error) => this.#refuse(event, error),
+          hasMoved: (event) => this.#hasMoved(event, shard),
           warn: connection.warn,
           fail: (error) => this.#fail(error),
         }),
@@ -87,7 +89,7 @@ export class Outbox implements Keeper {
 
   async report(events: readonly KeptEvent[], error: SekaliError, index: number): Promise<void> {
     const { connection, onRefused } = this.#options
-    if (onRefused !== undefined) {
+    if (onRefused !== undefined && this.#reports.size < REPORTS_MAX) {
       try {
         const parsed = events.map(({ json }) => connection.payloads.parseEvent(json))
         const results = events.map(() => null)
@@ -158,19 +160,20 @@ export class Outbox implements Keeper {
     }
   }
 
+  async #hasMoved({ topic }: KeptEvent, shard: number): Promise<boolean> {
+    this.#options.routes.forget()
+    return ((await this.#currentMap()).of(topic) ?? 0) !== shard
+  }
+
   /** The backlog does not wait for `onRefused`, which may publish, and would then wait for the backlog. */
-  async #refuse(shard: number, event: KeptEvent, error: SekaliError): Promise<void> {
-    if (isElsewhere(error)) {
-      this.#options.routes.forget()
-      if (((await this.#currentMap()).of(event.topic) ?? 0) !== shard) return
-    }
+  async #refuse(event: KeptEvent, error: SekaliError): Promise<void> {
     const remove = (): void => {
       this.#reports.delete(event.number)
       void this.remove([event])
     }
     const reported = this.report([event], error, 0).then(remove, (cause) => this.#fail(cause))
     this.#reports.set(event.number, reported)
-    if (this.#reports.size >= REPORTS_MAX) await this.#reports.values().next().value
+    if (this.#reports.size > REPORTS_MAX) await reported
   }
 
   #fail(error: unknown): void {

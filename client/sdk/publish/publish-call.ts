@@ -16,6 +16,12 @@ export interface Condition {
   readonly token: number
 }
 
+export interface Terms {
+  readonly ifHeld?: Condition | undefined
+  /** False if the events must not be stored after their call has ended. */
+  readonly mayOutlast: boolean
+}
+
 export interface FailedPart extends Failure {
   /** The events without a result, as places in the list of the call. */
   readonly places: readonly number[]
@@ -25,20 +31,33 @@ export class PublishCall {
   readonly events: readonly EncodedEvent[]
   readonly span: Span
   readonly ifHeld: Condition | undefined
+  readonly mayOutlast: boolean
   readonly results: (Published | null)[]
   readonly failed: FailedPart[] = []
-  /** Null without an outbox. A conditional call has a place in it, but no events. */
+  /** Null without an outbox. A call whose events may not outlast it has only a place there. */
   added: Added | null = null
 
-  constructor(events: readonly EncodedEvent[], span: Span, ifHeld: Condition | undefined) {
+  constructor(events: readonly EncodedEvent[], span: Span, { ifHeld, mayOutlast }: Terms) {
     this.events = events
     this.span = span
     this.ifHeld = ifHeld
+    this.mayOutlast = mayOutlast
     this.results = events.map(() => null)
   }
 
   get isKept(): boolean {
-    return this.added !== null && this.ifHeld === undefined
+    return this.added !== null && this.mayOutlast
+  }
+
+  /**
+   * True if the refusal ends these events for good. A list is atomic, so that also holds if one of its
+   * topics is refused: the outbox would store the other topics alone.
+   */
+  isRefused({ error, index, places }: FailedPart): boolean {
+    if (isFaultOfEvent(error)) return true
+    if (index === null || !(error instanceof SekaliError) || error.retryable) return false
+    const { topic } = this.events[places[index]!]!
+    return places.some((place) => this.events[place]!.topic !== topic)
   }
 
   keptAt(places: readonly number[]): KeptEvent[] {
@@ -46,24 +65,25 @@ export class PublishCall {
   }
 
   /** Whoever gets its error must publish again if this can help any of the events. */
-  get worst(): FailedPart {
-    return this.failed.toSorted((a, b) => severityOf(b.error) - severityOf(a.error))[0]!
+  get #worst(): FailedPart {
+    return this.failed.toSorted((a, b) => this.#severityOf(b) - this.#severityOf(a))[0]!
   }
 
   errorOf(payloads: PayloadJson): unknown {
-    const { error, index, places } = this.worst
+    const { error, index, places } = this.#worst
     if (!(error instanceof SekaliError)) return error
     const events = this.events.map(({ json }) => payloads.parseEvent(json))
-    const cause = this.isKept && !isFaultOfEvent(error) ? withPromise(error) : error
+    const cause = this.isKept && !this.isRefused(this.#worst) ? withPromise(error) : error
     return new PublishError(cause, places[index ?? 0]!, events, this.results)
   }
-}
 
-function severityOf(error: unknown): number {
-  if (!(error instanceof SekaliError)) return 4
-  if (error.code === 'outcome_unknown') return 3
-  if (error.retryable) return 2
-  return isFaultOfEvent(error) ? 0 : 1
+  #severityOf(part: FailedPart): number {
+    const { error } = part
+    if (!(error instanceof SekaliError)) return 4
+    if (error.code === 'outcome_unknown') return 3
+    if (error.retryable) return 2
+    return this.isRefused(part) ? 0 : 1
+  }
 }
 
 /** A refusal of the client keeps its code, which tells the program what to correct. */

@@ -9,11 +9,11 @@ import { Deferred } from '../base/deferred.ts'
 import type { EncodedEvent } from '../base/encode.ts'
 import type { Published } from '../base/outcome.ts'
 import type { Connection } from '../call/connection.ts'
-import { isElsewhere, isFaultOfEvent } from '../call/failures.ts'
+import { isElsewhere } from '../call/failures.ts'
 import type { Span } from '../call/span.ts'
 import type { Keeper, KeeperOptions, Routes, ShardMap } from './keeper.ts'
 import type { PendingPublish } from './pending-publish.ts'
-import { type Condition, type FailedPart, PublishCall } from './publish-call.ts'
+import { type Condition, type FailedPart, PublishCall, type Terms } from './publish-call.ts'
 import { Sender } from './sender.ts'
 import { Turns } from './turns.ts'
 
@@ -62,17 +62,13 @@ export class PublishQueue {
   }
 
   /** Rejects with a PublishError, an OutboxError, or the reason of a signal of the span. */
-  send(events: readonly EncodedEvent[], span: Span, ifHeld?: Condition): Promise<Published[]> {
-    if (this.#turns === null) return this.#send(events, span, ifHeld)
-    return this.#turns.take(span, (own) => this.#send(events, own, ifHeld))
+  send(events: readonly EncodedEvent[], span: Span, terms: Terms): Promise<Published[]> {
+    if (this.#turns === null) return this.#send(events, span, terms)
+    return this.#turns.take(span, (own) => this.#send(events, own, terms))
   }
 
-  async #send(
-    events: readonly EncodedEvent[],
-    span: Span,
-    ifHeld?: Condition,
-  ): Promise<Published[]> {
-    const call = new PublishCall(events, span, ifHeld)
+  async #send(events: readonly EncodedEvent[], span: Span, terms: Terms): Promise<Published[]> {
+    const call = new PublishCall(events, span, terms)
     const places = [...events.keys()]
     const isDirect = this.#loading === null && this.#shards === null
     await (isDirect ? this.#sendPart(call, 0, places) : this.#admit(call, places))
@@ -114,9 +110,8 @@ export class PublishQueue {
     if (this.#isOrdered && this.#turns === null) this.#admitted = earlier.then(() => turn.promise)
     let sent: Promise<readonly number[]> | undefined
     try {
-      const isConditional = call.ifHeld !== undefined
-      if (this.#loading !== null && (this.#isOrdered || !isConditional)) {
-        call.added = await (await this.#loading).add(isConditional ? [] : call.events, call.span)
+      if (this.#loading !== null && (this.#isOrdered || call.mayOutlast)) {
+        call.added = await (await this.#loading).add(call.mayOutlast ? call.events : [], call.span)
       }
       const map = await this.#mapFor(call, places, earlier)
       if (map === null) return
@@ -203,7 +198,7 @@ export class PublishQueue {
   #fail(call: PublishCall, part: FailedPart, shard: number): void {
     call.failed.push(part)
     if (!call.isKept) return
-    if (!isFaultOfEvent(part.error)) {
+    if (!call.isRefused(part)) {
       this.#outbox!.adopt(numbersOf(call, part.places), shard)
       return
     }
@@ -214,7 +209,7 @@ export class PublishQueue {
   /** If the call's error says that the outbox keeps its events, the refused ones must be told otherwise. */
   async #settleRefusals(call: PublishCall): Promise<void> {
     const outbox = this.#outbox!
-    const refused = call.failed.filter(({ error }) => isFaultOfEvent(error))
+    const refused = call.failed.filter((part) => call.isRefused(part))
     if (refused.length > 0) await outbox.remove([])
     if (refused.length === call.failed.length) return
     for (const { error, index, places } of refused) {

@@ -1,11 +1,12 @@
 // The outbox as a file: what was promised survives a crash at any byte, torn ends are cut, damage is refused, and nobody
 // else gets in.
 
-import { spawn } from 'node:child_process'
+import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
+import { promisify } from 'node:util'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { type EncodedEvent, encodeEvent } from '../../../../client/sdk/base/encode.ts'
 import { systemDisk } from '../../../../client/sdk/outbox/disk.ts'
@@ -345,7 +346,66 @@ test('the file is replaced when most of it is done, and loses nothing by it', as
   expect((await opened(file)).ids).toEqual([stays!.eventId])
 })
 
+describe('another program', () => {
+  test.each([
+    ['deletes it', (file) => rm(file), ['o-1', 'o-2']],
+    ['empties it while it has no events', (file) => writeFile(file, ''), ['o-2']],
+  ])('%s: the next write makes it anew', async (_, harm, ids) => {
+    const file = await freshPath()
+    const { outbox, close } = await opened(file)
+    const kept = await outbox.add(encoded(1))
+    if (!ids.includes('o-1')) await outbox.remove(kept)
+
+    await harm(file)
+    await outbox.add(encoded(2))
+    await close()
+
+    expect((await opened(file)).ids).toEqual(ids)
+  })
+
+  test.each(['', 'other'])(
+    'puts %j in the place of events: nothing more is promised',
+    async (text) => {
+      const file = await freshPath()
+      const { outbox } = await opened(file)
+      await outbox.add(encoded(1))
+
+      await writeFile(file, text)
+
+      await expect(outbox.add(encoded(2))).rejects.toMatchObject({ code: 'outbox_failed' })
+      expect(await readFile(file, 'utf8')).toBe(text)
+    },
+  )
+})
+
 describe('one at a time', () => {
+  test('a worker of node:cluster keeps the lock while it stops gracefully', async () => {
+    const file = await freshPath()
+    const program = `${file}.mjs`
+    await writeFile(
+      program,
+      `import cluster from 'node:cluster'
+      import { OutboxFile } from '${path.join(ROOT, 'client/sdk/outbox/file.ts')}'
+      const open = () => OutboxFile.open(${JSON.stringify(file)})
+      if (cluster.isPrimary) {
+        const worker = cluster.fork()
+        worker.on('message', () => worker.disconnect())
+        worker.on('disconnect', async () => {
+          console.log((await open()) === null ? 'in use' : 'taken twice')
+          worker.process.kill()
+        })
+      } else {
+        globalThis.outbox = await open()
+        setInterval(() => {}, 60_000)
+        process.send('open')
+      }`,
+    )
+
+    const { stdout } = await promisify(execFile)(process.execPath, [program])
+
+    expect(stdout).toBe('in use\n')
+  })
+
   test('a second client in the same process is refused, by whatever name', async () => {
     const file = await freshPath()
     const { close } = await opened(file)

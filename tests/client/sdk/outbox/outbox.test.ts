@@ -292,7 +292,7 @@ describe('a refusal of the client', () => {
     expect(idsIn(world).sort()).toEqual(['o-0', 'o-1'])
   })
 
-  test.each(['unauthenticated', 'forbidden', 'wrong_host', 'not_found'])(
+  test.each(['unauthenticated', 'forbidden', 'wrong_host', 'not_found', 'other_shard'])(
     'keeps old and new events until it ends: %s',
     async (code) => {
       await leave(events(3))
@@ -334,6 +334,37 @@ describe('a refusal of the client', () => {
   })
 })
 
+test('a list with one forbidden topic is not stored in part', async () => {
+  const world = new World()
+  world.script(
+    A,
+    refusing('forbidden', ({ topic }) => topic === 'credit'),
+  )
+  const sekali = start(world)
+
+  const list = sekali.publish([eventNumber(0, 'debit'), eventNumber(1, 'credit')])
+  const error = await passTime(world, list).catch((error) => error)
+  await sekali.flush()
+
+  expect(error).toMatchObject({ code: 'forbidden', message: 'so it is' })
+  expect([world.stored.size, await countKept()]).toEqual([0, 0])
+})
+
+test('the backlog goes on if onRetry throws', async () => {
+  vi.spyOn(console, 'warn').mockImplementation(() => {})
+  onTestFinished(() => void vi.restoreAllMocks())
+  await leave(events(1))
+  const world = new World()
+  world.script(A, 'refusesConnection', 'answers')
+  const onRetry = () => {
+    throw new Error('no')
+  }
+
+  await passTime(world, start(world, { onRetry }).flush())
+
+  expect(idsIn(world)).toEqual(['o-0'])
+})
+
 describe('a wrong event for which no call waits', () => {
   const wrongOne = refusing('invalid_event', ({ event_id }) => event_id === 'o-1')
 
@@ -370,6 +401,22 @@ describe('a wrong event for which no call waits', () => {
 
     expect(idsIn(world)).toEqual(['o-0', 'o-2', 'o-9'])
     expect(keptThen).toBe(1)
+  })
+
+  test('goes to the file while onRefused is busy with 1,000 others', async () => {
+    await leave(events(1_002))
+    const world = new World()
+    world.script(
+      A,
+      refusing('invalid_event', ({ topic }) => topic === 'orders'),
+    )
+    const onRefused = ({ events: [event] }) => sekali.publish({ ...event, topic: 'dead' })
+    const sekali = start(world, { inOrder: true, onRefused })
+
+    await sekali.flush()
+
+    const refused = (await readFile(`${outbox}.refused`, 'utf8')).trim().split('\n')
+    expect([world.stored.size, refused.length]).toEqual([1_000, 2])
   })
 
   test('costs a small request, even if all are wrong', async () => {

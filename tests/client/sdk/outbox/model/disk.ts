@@ -53,6 +53,7 @@ export class FaultyDisk {
         })
         await syncNames()
       },
+      sizeOf: async (path) => this.#names.get(path)?.cached.length ?? 0,
       remove: (path) => this.#step(process, `remove ${path}`, () => this.#names.delete(path)),
     }
   }

@@ -142,7 +142,9 @@ export class Program implements Process {
       if (isKept) tell('kept')
       else if (error.code !== 'outcome_unknown') tell('notStored', open)
       const mayDrop = !usesOutbox || (isRefused(call) && /^invalid_|_too_large$/.test(error.code))
-      ledger.check(isKept || mayDrop, 'only a wrong call is not kept', error)
+      const isMixed =
+        error.code === 'forbidden' && new Set(error.events.map((e) => e.topic)).size > 1
+      ledger.check(isKept || mayDrop || isMixed, 'only a wrong call is not kept', error)
     } else if (error === ABORTED || error.message === 'this client is closed') {
       // A call that still waits for another process has no file to write to.
       if (usesOutbox && this.#stage.disk.holder === this) tell('kept')
