@@ -50,6 +50,7 @@ import type { Queue } from './sdk/queue/queue.ts'
 import { countOf } from './sdk/read/count.ts'
 import { fieldsOf, histogramOf } from './sdk/read/counts.ts'
 import type { FollowQuery } from './sdk/read/follow.ts'
+import { ReadPositions } from './sdk/read/read-positions.ts'
 import type { RetentionCalls as Retention } from './sdk/retention/retention.ts'
 import { ShardList } from './sdk/shards/shard-list.ts'
 import { oneCluster } from './sdk/target/one-cluster.ts'
@@ -287,7 +288,8 @@ export class Sekali {
    * ```
    */
   async *events(query: EventsQuery = {}): AsyncGenerator<StoredEvent, void, undefined> {
-    for await (const page of this.eventsPages(query)) yield* page.events
+    const read = new ReadPositions(query)
+    for await (const page of this.#target.eventsPages(query, read)) yield* read.checked(page.events)
   }
 
   /**
@@ -300,7 +302,8 @@ export class Sekali {
    * ```
    */
   async *eventsPages(given: EventsQuery = {}): AsyncGenerator<EventsPage, void, undefined> {
-    yield* this.#target.eventsPages(given)
+    const read = new ReadPositions(given)
+    for await (const page of this.#target.eventsPages(given, read)) yield* read.checked([page])
   }
 
   /**

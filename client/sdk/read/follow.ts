@@ -7,6 +7,7 @@
 import { type StoredEvent, storedEventSchema } from '../../contract/api/event.ts'
 import { FIRST_HISTORY } from '../../contract/api/headers.ts'
 import { START_EVENT, startSchema } from '../../contract/api/subscribe.ts'
+import { SekaliError } from '../../errors.ts'
 import { explainUnknownFilter, FILTER_OPTIONS, type Filters, filterQuery } from '../base/filters.ts'
 import { lossReporter, type OnForgotten } from '../base/forgotten.ts'
 import { callback, checked, duration, type Rules, text, whole } from '../base/options.ts'
@@ -45,6 +46,15 @@ export const FOLLOW_OPTIONS: Rules<FollowQuery & CallOptions> = {
   onForgotten: callback,
 }
 
+interface Cursor {
+  /** Where the next stream begins. Heartbeats advance it, too. */
+  position: number | null
+  /** The position of the last event that was returned, or that of the start. */
+  returned: number | null
+  /** Empty until a response has shown it. */
+  history: string
+}
+
 interface Received {
   /** Everything up to this position has been sent, including this item. */
   readonly upTo: number | null
@@ -58,49 +68,79 @@ export async function* followEvents(
   connection: Connection,
   given: FollowQuery,
 ): AsyncGenerator<StoredEvent, void, undefined> {
+  for await (const item of eventsAndHistories(connection, given))
+    if (typeof item !== 'string') yield item
+}
+
+/** A string is a history in which all events so far are valid. The events after it belong to it. */
+export async function* eventsAndHistories(
+  connection: Connection,
+  given: FollowQuery,
+): AsyncGenerator<StoredEvent | string, void, undefined> {
   connection.throwIfClosed()
   // A program that has no position yet may have null for it. It must not miss the first events.
   const wanted = given.after === null ? { ...given, after: 0 } : given
   const query = checked('follow()', wanted, FOLLOW_OPTIONS)
+  const after = query.after === undefined ? null : Number(query.after)
+  const cursor: Cursor = { position: after, returned: after, history: query.history ?? '' }
+  for (;;) {
+    try {
+      return yield* itemsAfter(cursor, connection, query)
+    } catch (error) {
+      if (connection.isClosed) return
+      const shared = sharedPositionOf(error)
+      const { position, returned } = cursor
+      if (shared < (returned ?? 0) || shared >= (position ?? 0)) explainUnknownFilter(error)
+      // Only heartbeats have led beyond it.
+      cursor.position = shared
+    }
+  }
+}
+
+const sharedPositionOf = (error: unknown): number =>
+  error instanceof SekaliError && error.code === 'history_changed'
+    ? (error.facts.shared_position ?? -1)
+    : -1
+
+async function* itemsAfter(
+  cursor: Cursor,
+  connection: Connection,
+  query: FollowQuery,
+): AsyncGenerator<StoredEvent | string, void, undefined> {
   const reportLoss = lossReporter(query.onForgotten)
   const filters = filterQuery(query)
-  const { caller } = connection
-  let position = query.after === undefined ? null : Number(query.after)
+  const { caller, tenure } = connection
   // "From now on" leaves out what this client has already seen, although a node may lag behind that.
   const seen = query.since === undefined ? caller.position : 0
-  /** Empty until a response has shown it. */
-  let history = query.history ?? ''
   let asked: string | null = null
   const path = (): string => {
+    const { position, history } = cursor
     // The oldest releases refuse the parameter, but their clusters have only the first history.
     const isPlain = history === FIRST_HISTORY && caller.history === FIRST_HISTORY
     asked = history === '' || isPlain ? null : history
     return pathOf('/subscribe', { ...filters, after: position, history: asked })
   }
-  const { tenure } = connection
   const call = { path, silenceMs: query.silenceMs, parse }
-  try {
-    for await (const items of streamsOf(caller, call, connection.spanUntilClosed(query.signal))) {
-      caller.shardCheck.need(query.topic)
-      // Let the cluster check the position.
-      if (asked === null && history !== '' && history !== caller.history) continue
-      history = caller.history
-      const current = connection.tenure
-      for await (const { upTo, event, text, forgottenTo } of items) {
-        // The program would save the position with the history of another cluster.
-        if (current.aborted) break
-        if (event === undefined) {
-          if (upTo !== null) position = Math.max(position ?? (tenure.aborted ? 0 : seen), upTo)
-          if (forgottenTo !== undefined) reportLoss(forgottenTo)
-        } else if (position === null || event.position > position) {
-          position = event.position
-          caller.saw(position)
-          yield connection.payloads.exact([event], text!)[0]!
-        }
+  for await (const items of streamsOf(caller, call, connection.spanUntilClosed(query.signal))) {
+    caller.shardCheck.need(query.topic)
+    // Let the cluster check the position.
+    if (asked === null && cursor.history !== '' && cursor.history !== caller.history) continue
+    cursor.history = caller.history
+    yield cursor.history
+    for await (const { upTo, event, text, forgottenTo } of items) {
+      // The program would save the position with another history.
+      if (cursor.history !== caller.history) break
+      if (event === undefined) {
+        if (upTo !== null)
+          cursor.position = Math.max(cursor.position ?? (tenure.aborted ? 0 : seen), upTo)
+        cursor.returned ??= cursor.position
+        if (forgottenTo !== undefined) reportLoss(forgottenTo)
+      } else if (cursor.position === null || event.position > cursor.position) {
+        cursor.position = cursor.returned = event.position
+        caller.saw(event.position)
+        yield connection.payloads.exact([event], text!)[0]!
       }
     }
-  } catch (error) {
-    if (!connection.isClosed) explainUnknownFilter(error)
   }
 }
 

@@ -22,6 +22,7 @@ import {
   type SeenId,
   type TopicSummary,
 } from '../client-options.ts'
+import type { ReadPositions } from './read-positions.ts'
 import { seenBatches } from './seen-batches.ts'
 
 interface EventId {
@@ -32,6 +33,7 @@ interface EventId {
 export async function* eventsPages(
   connection: Connection,
   given: EventsQuery,
+  positions: ReadPositions,
 ): AsyncGenerator<EventsPage, void, undefined> {
   const rules = given.sort === 'time' ? EVENTS_BY_TIME_OPTIONS : EVENTS_OPTIONS
   const options = checked('events()', given, rules)
@@ -52,6 +54,7 @@ export async function* eventsPages(
     history = connection.caller.history
     connection.caller.shardCheck.need(topic)
     if (page.forgotten_to !== undefined) reportLoss(page.forgotten_to)
+    positions.note(connection, page)
     yield page
     after = page.next
   } while (after !== null)

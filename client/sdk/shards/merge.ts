@@ -1,8 +1,10 @@
 // Merges several streams into one. Each of them is asked for its next item only after the last one was
 // taken, so a slow reader slows all of them down.
 
+/** `mayTake`: false leaves the item of this stream waiting, until one of another stream was taken. */
 export async function* merged<Item>(
   streams: readonly AsyncIterator<Item, void>[],
+  mayTake: (place: number) => boolean = () => true,
 ): AsyncGenerator<readonly [place: number, item: Item], void, undefined> {
   const arrived: (readonly [place: number, result: IteratorResult<Item, void>])[] = []
   let failure: { readonly error: unknown } | null = null
@@ -22,7 +24,8 @@ export async function* merged<Item>(
   for (const place of streams.keys()) ask(place)
   let open = streams.length
   while (open > 0) {
-    const next = arrived.shift()
+    const at = arrived.findIndex(([place, { done }]) => done || mayTake(place))
+    const [next] = at === -1 ? [] : arrived.splice(at, 1)
     if (next === undefined) {
       if (failure !== null) throw (failure as { readonly error: unknown }).error
       await new Promise<void>((resolve) => {

@@ -1,5 +1,7 @@
 // Reads from several shards. If the topic or pattern belongs to one of them, only that one is asked.
 
+import type { StoredEvent } from '../../contract/api/event.ts'
+import { FIRST_HISTORY } from '../../contract/api/headers.ts'
 import { PAGE_LIMIT_MAX } from '../../contract/api/limits.ts'
 import { type EventsPage, eventsPageSchema } from '../../contract/api/read.ts'
 import { type OnForgotten, warnOfLoss } from '../base/forgotten.ts'
@@ -12,7 +14,9 @@ import type {
   SeenId,
   TopicSummary,
 } from '../client-options.ts'
-import type { FollowQuery } from '../read/follow.ts'
+import { eventsAndHistories, type FollowQuery } from '../read/follow.ts'
+import type { ReadPositions } from '../read/read-positions.ts'
+import { eventsPages } from '../read/reads.ts'
 import { merged } from './merge.ts'
 import { byTime, mergedPages, NEWEST_FIRST } from './merged-pages.ts'
 import { cursorsAfter, placeText, positionsAfter } from './places.ts'
@@ -36,20 +40,36 @@ export async function* followShards(
       })
     : positionsAfter(after ?? 0, numbers)
   const positions = new Map(numbers.map((shard, i) => [shard, from[i] ?? 0]))
-  const histories = history.split(',')
-  const streams = numbers.map((shard) => {
-    const own = { after: positions.get(shard)!, history: histories[shard] ?? '' }
-    return shards.all[shard]!.client.follow({
+  /** For each stream, the history that its position belongs to. Empty if it is not known. */
+  const histories = numbers.map((shard) =>
+    isFromNow ? shards.all[shard]!.client.history : (history.split(',')[shard] ?? ''),
+  )
+  const streams = numbers.map((shard, i) =>
+    eventsAndHistories(shards.all[shard]!.connection, {
       ...query,
-      ...own,
       ...inShard(query, shard),
+      after: positions.get(shard)!,
+      history: histories[i]!,
       signal: signals,
-    })
-  })
+    }),
+  )
+  const isUnchecked = (i: number): boolean => {
+    const present = shards.all[numbers[i]!]!.client.history
+    // A shard that has not responded yet shows the first history, and must not stop the others.
+    return histories[i] !== '' && histories[i] !== present && present !== FIRST_HISTORY
+  }
+  // The program saves each place with the present history, so all its positions must be valid there.
+  const isAnyUnchecked = (): boolean => numbers.some((_, i) => isUnchecked(i))
+  const held: [shard: number, event: StoredEvent][] = []
   try {
-    for await (const [i, event] of merged(streams)) {
-      positions.set(numbers[i]!, event.position)
-      yield { ...event, place: placeText(positions) }
+    for await (const [i, item] of merged(streams, (i) => isUnchecked(i) || !isAnyUnchecked())) {
+      if (typeof item === 'string') histories[i] = item
+      else held.push([numbers[i]!, item])
+      while (held.length > 0 && !isAnyUnchecked()) {
+        const [shard, event] = held.shift()!
+        positions.set(shard, event.position)
+        yield { ...event, place: placeText(positions) }
+      }
     }
   } finally {
     ending.abort()
@@ -73,6 +93,7 @@ async function lastOf(
 export async function* pagesOfShards(
   shards: ShardList,
   { after, ...query }: EventsQuery,
+  read: ReadPositions,
 ): AsyncGenerator<EventsPage, void, undefined> {
   const numbers = await shardsOf(shards, query.topic, query)
   const isByTime = query.sort === 'time'
@@ -80,7 +101,7 @@ export async function* pagesOfShards(
   const pagesOf = (i: number) => {
     const [shard, start] = [numbers[i]!, from[i]]
     const own = { ...query, ...inShard(query, shard), ...(start !== undefined && { after: start }) }
-    return shards.all[shard]!.client.eventsPages(own)
+    return eventsPages(shards.all[shard]!.connection, own, read)
   }
   if (isByTime || query.order === 'desc') {
     const all = numbers.map((shard, i) => ({ shard, after: from[i], pages: pagesOf(i) }))

@@ -2,17 +2,9 @@
 // itself have shards. So it is an interface here, and the two do not import each other.
 
 import type { StoredEvent } from '../../contract/api/event.ts'
-import type { EventsPage } from '../../contract/api/read.ts'
 import type { CacheCalls, CacheOptions } from '../cache/cache.ts'
-import type {
-  EventsQuery,
-  FollowedEvent,
-  ReadOptions,
-  SeenId,
-  TopicSummary,
-} from '../client-options.ts'
+import type { ReadOptions, SeenId, TopicSummary } from '../client-options.ts'
 import type { Lock, LockOptions } from '../locks/locks.ts'
-import type { FollowQuery } from '../read/follow.ts'
 import type { RetentionCalls } from '../retention/retention.ts'
 
 export interface ShardClient {
@@ -22,8 +14,6 @@ export interface ShardClient {
   cache(options?: CacheOptions): CacheCalls
   lock(resource: string, options?: LockOptions): Promise<Lock>
   get(topic: string, eventId: string, options?: ReadOptions): Promise<StoredEvent | null>
-  follow(query?: FollowQuery): AsyncGenerator<FollowedEvent, void, undefined>
-  eventsPages(query?: EventsQuery): AsyncGenerator<EventsPage, void, undefined>
   topics(options?: ReadOptions): AsyncGenerator<TopicSummary, void, undefined>
   seen(
     ids: readonly { readonly topic: string; readonly event_id: string }[],

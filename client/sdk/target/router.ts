@@ -45,7 +45,7 @@ export function router(
     seen: (ids, options) => seenInShards(shards, ids, options),
     get: ({ topic, event_id }, options) =>
       shards.at(topic, options, (client, left) => client.get(topic, event_id, left)),
-    eventsPages: (query) => pagesOfShards(shards, query),
+    eventsPages: (query, read) => pagesOfShards(shards, query, read),
     follow: (query) => followShards(shards, query, connection.spanUntilClosed(query.signal)),
     connectionsFor: (query) => connectionsFor(shards, query),
     topics: (options) => topicsOfShards(shards, options),

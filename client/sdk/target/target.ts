@@ -15,6 +15,7 @@ import type {
 import type { Lock, LockOptions } from '../locks/locks.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { FollowQuery } from '../read/follow.ts'
+import type { ReadPositions } from '../read/read-positions.ts'
 import type { RetentionCalls } from '../retention/retention.ts'
 import type { Home } from '../work/parts.ts'
 
@@ -33,7 +34,7 @@ export interface Target {
   homesOf(topic: string, span: Span): Promise<readonly Home[]>
   seen(ids: readonly EventId[], options: ReadOptions): Promise<SeenId[]>
   get(id: EventId, options: ReadOptions): Promise<StoredEvent | null>
-  eventsPages(query: EventsQuery): AsyncGenerator<EventsPage, void, undefined>
+  eventsPages(query: EventsQuery, read: ReadPositions): AsyncGenerator<EventsPage, void, undefined>
   follow(query: FollowQuery): AsyncGenerator<FollowedEvent, void, undefined>
   /** One for each shard that can have this topic or pattern. */
   connectionsFor(query: CallOptions & { readonly topic?: string }): Promise<readonly Connection[]>
