@@ -23,6 +23,7 @@ import { type Kind, Outages } from './outages.ts'
 import type { Ports } from './ports.ts'
 import { Refusals } from './refusals.ts'
 import {
+  endlessFactorMax,
   noteResponse,
   noteTimeout,
   PROXY_RETRY_AFTER_MS_MAX,
@@ -236,11 +237,11 @@ export class Caller {
     const waitMs = tries.hasTimedOut ? 0 : (call.waitMs ?? 0)
     const path = typeof call.path === 'function' ? call.path(waitMs) : call.path
     const body = typeof call.body === 'function' ? call.body(waitMs) : (call.body ?? null)
-    const factor = timeFactor(tries, node.given && this.roster.mayBeBalanced, body?.length ?? 0)
-    const tryMs = this.#options.tryMs * (streams ? Math.min(1, factor) : factor)
-    const timeMs = Math.min(span.leftMs(), tryMs + waitMs)
     const waits = streams || waitMs > 0 || call.hasOwnConnection === true
     const isWatched = !waits && call.node === undefined && this.roster.isLeader(node)
+    const factor = this.#timeFactor(attempt, path, body?.length ?? 0, isWatched)
+    const tryMs = this.#options.tryMs * (streams ? Math.min(1, factor) : factor)
+    const timeMs = Math.min(span.leftMs(), tryMs + waitMs)
     let wasSent = false
     const onSend = (): void => {
       wasSent = true
@@ -273,6 +274,15 @@ export class Caller {
     }
     tries.isWriting = false
     return this.#judge(attempt, answer)
+  }
+
+  #timeFactor(attempt: Attempt, path: string, bodyLength: number, isWatched: boolean): number {
+    const { span, tries, node } = attempt
+    const factor = timeFactor(tries, node.given && this.roster.mayBeBalanced, bodyLength)
+    if (Number.isFinite(span.leftMs())) return factor
+    const { tryMs } = this.#options
+    const isPublish = path.startsWith('/publish')
+    return Math.min(factor, endlessFactorMax(tries, { tryMs, bodyLength, isWatched, isPublish }))
   }
 
   /** Returns the value of the call, throws its final error, or notes a failure. */

@@ -41,6 +41,9 @@ export class Refusals {
     tally.count += 1
     tally.error = error
     if (this.#token.noteRefusal(token, before === null) && before === null) return false
+    const isNewTokenUntried =
+      this.#token.isStandIn || (token !== this.#token.value && !tally.isSecond)
+    if (isNewTokenUntried && error.code === 'unauthenticated') return false
     if (isOnlyNode) return true
 
     const refusal = JSON.stringify([token, error.message])

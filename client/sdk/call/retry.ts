@@ -12,6 +12,8 @@ export const PROXY_RETRY_AFTER_MS_MAX = 2_000
 const SHORT = { share: 1 / 3, triesMax: 6, bodyLengthMax: 32 * 1024 }
 /** A node responds within its deadline of 10 s, so a longer try helps only on a slow link. */
 const DOUBLINGS_AFTER_RESPONSE_MAX = 2
+/** Without a deadline, a long try at a node that hangs would outlast the outage. */
+const ENDLESS = { factorMax: 2, longTryMs: 12_000, longTryEvery: 4 }
 
 /**
  * How long to wait before the next try. The time is random, from 0 up to a limit. So clients that
@@ -40,6 +42,25 @@ export function timeFactor(tries: Tries, isBalanced: boolean, bodyLength: number
   const mayBeShort = tries.timeouts > 0 && tries.shortTries < SHORT.triesMax
   if (isBalanced && mayBeShort && bodyLength <= SHORT.bodyLengthMax) return SHORT.share
   return 2 ** tries.doublings
+}
+
+interface EndlessTry {
+  readonly tryMs: number
+  readonly bodyLength: number
+  /** True if the try ends as soon as its node is replaced as the leader. */
+  readonly isWatched: boolean
+  readonly isPublish: boolean
+}
+
+/**
+ * The limit of `timeFactor` in a call without a deadline. A commit may need the node's 10 s, also for a duplicate.
+ * The leader gets this time. A client may be unable to reach it directly, so some tries of a publish get it anywhere.
+ */
+export function endlessFactorMax({ doublings }: Tries, next: EndlessTry): number {
+  if (next.bodyLength > SHORT.bodyLengthMax) return Number.POSITIVE_INFINITY
+  const isTurn = doublings % ENDLESS.longTryEvery === DOUBLINGS_AFTER_RESPONSE_MAX
+  const isLong = next.isWatched || (next.isPublish && isTurn)
+  return Math.max(ENDLESS.factorMax, isLong ? ENDLESS.longTryMs / next.tryMs : 0)
 }
 
 export function noteTimeout(tries: Tries, factor: number): void {

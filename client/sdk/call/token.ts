@@ -1,6 +1,7 @@
 // The token of a client. A function is asked before the first request, and again after a refusal.
 
 import type { Ports } from './ports.ts'
+import { orAborted } from './span.ts'
 
 export type TokenSource = string | (() => string | Promise<string>)
 
@@ -13,6 +14,8 @@ export class Token {
   /** The token to send, unless `isDue`. */
   value: string | undefined
   isDue: boolean
+  /** True while `value` stands in for a token that the function has failed to give. */
+  isStandIn = false
   readonly #source: TokenSource | undefined
   readonly #ports: Ports
   #asking: Promise<void> | null = null
@@ -25,8 +28,25 @@ export class Token {
     this.value = typeof source === 'function' ? undefined : source
   }
 
+  /** If the function fails or hangs, an earlier token is sent: it may be good for other calls. */
+  async renew(signal: AbortSignal): Promise<void> {
+    try {
+      await orAborted(this.#askOnce(), signal)
+    } catch (error) {
+      if (this.value === undefined) throw error
+      this.isDue = false
+      this.isStandIn = true
+      signal.throwIfAborted()
+    }
+  }
+
+  /** No request waits for this. */
+  replaceStandIn(): void {
+    if (this.isStandIn && this.#isAskedLongAgo) this.#askOnce().catch(() => {})
+  }
+
   /** Requests at the same time share one call of the function, unless it hangs. */
-  renew(): Promise<void> {
+  #askOnce(): Promise<void> {
     if (this.#ports.isolatesCalls) return this.#ask()
     if (this.#asking === null || this.#isAskedLongAgo) {
       const asking = this.#ask().finally(() => {
@@ -61,5 +81,6 @@ export class Token {
     if (!TOKEN.test(token)) throw new Error('the function for the token has returned no token')
     this.value = token
     this.isDue = false
+    this.isStandIn = false
   }
 }

@@ -8,7 +8,7 @@ import { Identity, type IdentityOptions } from './identity.ts'
 import type { Ports } from './ports.ts'
 import type { KnownNode } from './roster.ts'
 import { Session } from './session.ts'
-import { orAborted, Span } from './span.ts'
+import { Span } from './span.ts'
 import { Token, type TokenSource } from './token.ts'
 
 interface WireOptions extends Omit<IdentityOptions, 'probe' | 'ports'> {
@@ -64,7 +64,9 @@ export class Wire {
       const whole = { ...request, path, token: sent.token, isWanted: mayBeFromNode }
       return this.#ports.transport.request(node.url, whole)
     }
-    return this.token.isDue ? orAborted(this.token.renew(), request.signal).then(send) : send()
+    if (this.token.isDue) return this.token.renew(request.signal).then(send)
+    this.token.replaceStandIn()
+    return send()
   }
 
   /** The request may still arrive. It then has no effect after the next fenced one. */

@@ -109,6 +109,42 @@ describe('a function for the token', () => {
     expect(world.asked.map(({ token }) => token)).toEqual(['one', 'one', 'one', 'two'])
   })
 
+  test.each([
+    ['throws', () => Promise.reject(new Error('the vault is sealed'))],
+    ['hangs', () => new Promise(() => {})],
+  ])('that %s after a refusal leaves the earlier token in use', async (_, fault) => {
+    const world = new World()
+    const token = vi.fn<() => never>((() => 'one') as never)
+    const sekali = world.client({ token }, () => 0.5)
+    await world.drive(sekali.publish(EVENT))
+    token.mockImplementation(fault as never)
+    for (const url of [A, B]) world.script(url, { code: 'forbidden' })
+
+    expect(await world.failure(sekali.publish(EVENT))).toMatchObject({ code: 'forbidden' })
+    for (const url of [A, B]) world.script(url, 'answers')
+    await world.drive(sekali.publish(EVENT))
+    expect(world.asked.at(-1)!.token).toBe('one')
+
+    token.mockImplementation((() => 'two') as never)
+    await world.pass(1_000)
+    for (const _ of [1, 2]) await world.drive(sekali.publish(EVENT))
+    expect(world.asked.at(-1)!.token).toBe('two')
+  })
+
+  test('that fails for a while during a rotation delays the call', async () => {
+    const world = new World()
+    const token = () => {
+      if (world.asked.length === 0) return 'one'
+      if (world.nowMs < 5_000) throw new Error('the vault is sealed')
+      return 'two'
+    }
+    accepting(world, () => 'two')
+
+    const published = await world.drive(world.client({ token }, () => 0.5).publish(EVENT))
+
+    expect(published.outcome).toBe('accepted')
+  })
+
   test('whose tokens are all refused ends the call, even if each is new', async () => {
     const world = new World()
     let count = 0
