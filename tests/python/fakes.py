@@ -1,7 +1,7 @@
 """A runtime with virtual time and scripted nodes, and a transport that loses a response."""
 
 import httpx
-from sekali._on_threads import OnThreads
+from sekali._on_threads import Ended, OnThreads, run
 from sekali._router import Router
 from sekali._settings import Settings
 
@@ -29,6 +29,7 @@ class World(OnThreads):
         self.script = list(script)
         self.requests = []
         self.addresses = []
+        self.lookups = []
         self.now = self.suspended = 0.0
         self.router = Router(self, Settings(nodes, token, 30, 3))
         self.cluster = self.router.shards[0]
@@ -50,7 +51,12 @@ class World(OnThreads):
         self.now += seconds
 
     async def addresses_of(self, host):
+        self.lookups.append(host)
         return self.addresses
+
+    def beside(self, work):
+        run(work)
+        return Ended()
 
     async def send(self, request):
         self.requests.append(request)

@@ -1,6 +1,8 @@
 """What a failure means, which cluster a client uses, and what it fences, in virtual time."""
 
+import asyncio
 import json
+import math
 import threading
 import time
 from contextlib import nullcontext
@@ -10,9 +12,11 @@ import pytest
 import sekali
 from sekali._cluster import Cluster
 from sekali._lease import Lock, stopwatch
+from sekali._models import STORED_FIELDS
 from sekali._on_threads import OnThreads, run
 from sekali._overlapping import hedged
 from sekali._publish import publish
+from sekali._read import Follower
 from sekali._settings import Settings
 from sekali._span import Span
 
@@ -92,6 +96,115 @@ def test_a_function_for_the_token_that_fails_is_an_outage():
     write(world)
 
     assert len(world.requests) == 1
+
+
+def test_while_the_function_fails_the_earlier_token_is_sent_and_it_is_asked_each_second():
+    asked = []
+
+    def token():
+        asked.append(world.now)
+        return "one" if len(asked) == 1 else "two" if world.now > 1 else 1 / 0
+
+    world = World(REFUSED, ok(), token=token)
+
+    for seconds in (0, 0.5, 0.6, 5):
+        world.now += seconds
+        write(world)
+
+    sent = [each.headers["authorization"].split()[1] for each in world.requests]
+    assert (sent, len(asked)) == (["one", "one", "one", "two", "two"], 3)
+
+
+def test_a_refusal_is_not_final_while_a_slow_function_may_bring_a_new_token():
+    nodes = [f"http://127.0.0.{n}" for n in (1, 2, 3)]
+    world = World(*[REFUSED] * 9, ok(), nodes=nodes, token=lambda: f"t{len(world.requests)}")
+    held, beside, send = [], world.beside, world.send
+
+    def slowly(work):
+        if not world.requests:
+            return beside(work)
+        held.append(work)
+        world.now += 2
+
+    async def returning_late(request):
+        if len(world.requests) == 8:
+            beside(held.pop())
+            world.beside = beside
+        return await send(request)
+
+    world.beside, world.send = slowly, returning_late
+
+    write(world)
+
+    sent = [each.headers["authorization"].split()[1] for each in world.requests]
+    assert sent[:9] == ["t0"] * 9 and sent[9] != "t0"
+
+
+def test_calls_share_one_call_of_a_function_that_hangs_and_end_with_their_client():
+    steps = []
+
+    async def token():
+        steps.append("asked")
+        try:
+            await asyncio.Event().wait()
+        finally:
+            steps.append("ended")
+
+    async def main():
+        client = sekali.AsyncSekali(NODES, token=token, transport=httpx.MockTransport(print))
+        call = client._router.shards[0].call
+        endless = asyncio.create_task(call("GET /stats", span=Span(math.inf)))
+        with pytest.raises(sekali.Unavailable):
+            await call("GET /stats", span=Span(0.1))
+        await client.aclose()
+        with pytest.raises(sekali.SekaliError, match="closed"):
+            await endless
+        assert steps == ["asked", "ended"]
+
+    asyncio.run(main())
+
+
+def test_a_function_that_blocks_does_not_outlast_the_timeout():
+    thaw = threading.Event()
+    client = sekali.Sekali(
+        NODES, token=thaw.wait, timeout=0.2, transport=httpx.MockTransport(print)
+    )
+
+    with pytest.raises(sekali.Unavailable, match="token has not returned"):
+        client.publish("a")
+
+    thaw.set()
+
+
+@pytest.mark.parametrize(
+    ("timeout", "size", "longest"), [(math.inf, 1, 6), (math.inf, 40_000, 24), (999, 1, 24)]
+)
+def test_small_attempts_without_a_deadline_double_only_once(timeout, size, longest):
+    world = World(*[httpx.ReadTimeout] * 9, ok())
+
+    run(world.cluster.call("POST /publish", b"x" * size, span=Span(timeout)))
+
+    assert max(each.extensions["timeout"]["read"] for each in world.requests) == longest
+
+
+def test_after_an_outage_one_address_moves_to_a_restored_cluster_with_short_pauses():
+    outage = [httpx.ConnectError] * 10
+    before = World(*outage, ok(), nodes=NODES[:1])
+    world = World(OWN, *outage, *[FOREIGN] * 24, ok(identity="y"), nodes=NODES[:1])
+    write(before)
+    write(world)
+
+    assert write(world).history == "y"
+    assert world.now - before.now == pytest.approx(24 * 0.025)
+
+
+def test_one_refused_connection_is_no_outage_however_long_an_attempt_may_be(caplog):
+    world = World(httpx.ConnectError, ok())
+    world.cluster.settings.attempt_timeout = 15
+
+    write(world)
+
+    assert caplog.messages == []
 
 
 def test_at_a_single_address_short_attempts_come_first_and_do_not_wait():
@@ -178,6 +291,74 @@ def test_after_a_failure_a_name_is_tried_at_its_next_address():
     assert [each.url.host for each in world.requests] == ["n1.invalid", "127.0.0.3", "127.0.0.1"]
     assert world.requests[-1].headers["host"] == "n1.invalid:8001"
     assert world.requests[-1].extensions["sni_hostname"] == "n1.invalid"
+
+
+def test_after_its_last_address_a_name_is_left_to_the_system_again():
+    world = World(*[httpx.ConnectError] * 4, ok(), nodes=NODES[:1])
+    world.addresses = ["::2", "::3", "::1"]
+
+    write(world)
+
+    hosts = [each.url.host for each in world.requests]
+    assert hosts == ["n1.invalid", "::3", "::1", "n1.invalid", "::3"]
+
+
+@pytest.mark.parametrize(("failures", "lookups"), [(3, []), (4, ["n1.invalid"])])
+def test_only_a_name_is_looked_up_and_only_when_it_is_tried_again(failures, lookups):
+    nodes = ["http://127.0.0.1:1", NODES[0], "http://[::1]:1"]
+    world = World(*[httpx.ConnectError] * failures, ok(), nodes=nodes)
+
+    write(world)
+
+    assert world.lookups == lookups
+
+
+def test_a_lookup_that_hangs_takes_half_of_an_attempt():
+    world = World(httpx.ConnectError, ok(), nodes=NODES[:1])
+
+    class Silent:
+        def put(self, _):
+            pass
+
+        async def get(self, seconds):
+            world.now += seconds
+
+    world.channel = Silent
+
+    write(world)
+
+    assert world.now == pytest.approx(0.025 + 1.5)
+    assert world.requests[1].extensions["timeout"]["read"] == pytest.approx(1.5)
+
+
+@pytest.mark.parametrize(
+    ("options", "yielded", "shared", "goes_on"),
+    [
+        ({"after": 0}, [4], 4, True),
+        ({"after": 0}, [4], 3, False),
+        ({"after": 0}, [4], 0, False),
+        ({"after": 0}, [], 0, True),
+        ({"after": 5}, [], 5, True),
+        ({"after": 5}, [], 4, False),
+        ({}, [], 7, True),
+        ({}, [], 6, False),
+    ],
+)
+def test_follow_goes_on_after_a_restore_that_keeps_what_it_has_yielded(
+    options, yielded, shared, goes_on
+):
+    events = [dict.fromkeys(STORED_FIELDS) | {"position": each} for each in yielded]
+    empty = ok({"events": [], "next": "9"})
+    restored = problem(409, "history_changed", shared_position=shared)
+    start = [] if options else [ok()]
+    world = World(*start, ok({"events": events, "next": "8"}), empty, restored, empty)
+    follower = Follower(world.router, "a", options)
+
+    with nullcontext() if goes_on else pytest.raises(sekali.PositionError):
+        for _ in range(3):
+            run(follower.next_page())
+
+    assert params(world, "after")[-1] == (str(shared) if goes_on else "9")
 
 
 def test_the_client_stays_with_its_cluster_while_one_of_its_nodes_responds(caplog):

@@ -122,7 +122,8 @@ def is_drained(node, topic):
 
 
 def test_a_response_that_trickles_ends_at_the_timeout_of_its_call():
-    endless = httpx.MockTransport(lambda _: httpx.Response(200, content=repeat(b"")))
+    node = {"sekali-node": "n1"}
+    endless = httpx.MockTransport(lambda _: httpx.Response(200, headers=node, content=repeat(b"")))
     client = sekali.Sekali(["http://n1"], timeout=0.5, transport=endless)
 
     with client, pytest.raises(sekali.OutcomeUnknown, match="too slowly"):

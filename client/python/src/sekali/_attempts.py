@@ -14,6 +14,8 @@ SHORT_ATTEMPTS_MAX = 6
 SHORT_BODY_BYTES_MAX = 32 * 1024
 # A node responds within its deadline of 10 s, so a longer attempt helps only on a slow link.
 DOUBLINGS_AFTER_RESPONSE_MAX = 2
+# Without a deadline, a long outage would leave an attempt that outlasts the recovery by as long.
+ENDLESS_FACTOR_MAX = 2
 # Behind one address, so many connections must be refused. After twice as many, the pause grows.
 BALANCED_REFUSALS = 12
 
@@ -26,7 +28,7 @@ class Failure:
 
 
 class Attempts:
-    def __init__(self, nodes: int) -> None:
+    def __init__(self, nodes: int, has_deadline: bool) -> None:
         self.last: SekaliError | None = None
         self.in_doubt = False
         self.failed: dict[int, Failure] = {}
@@ -36,7 +38,9 @@ class Attempts:
         self.token: str | None = None
         self._has_changed_token = False
         self._nodes = nodes
+        self._has_deadline = has_deadline
         self._failures = 0
+        self._was_quick = False
         self._doublings = [0] * nodes
         self._short = 0
 
@@ -62,22 +66,25 @@ class Attempts:
         return min(self.failed, key=lambda node: max(now, self.failed[node].barred_until))
 
     def pause(self, node: int, now: float, random: float) -> float:
-        rounds = min(max(0, self._failures - 1) // self._nodes, 16)
+        rounds = 0 if self._was_quick else min(max(0, self._failures - 1) // self._nodes, 16)
         barred = self.failed[node].barred_until - now if node in self.failed else 0
         return max(0, barred) + random * min(FIRST_PAUSE_SECONDS * 2.0**rounds, PAUSE_SECONDS_MAX)
 
     def time_factor(self, node: int, body_bytes: int) -> float:
         """Without doubling, a slow cluster would never respond in time."""
         may_be_short = self._doublings[node] > 0 and self._short < SHORT_ATTEMPTS_MAX
-        if self._nodes == 1 and may_be_short and body_bytes <= SHORT_BODY_BYTES_MAX:
+        is_small = body_bytes <= SHORT_BODY_BYTES_MAX
+        if self._nodes == 1 and may_be_short and is_small:
             return SHORT_SHARE
-        return float(2 ** min(self._doublings[node], 16))
+        factor = float(2 ** min(self._doublings[node], 16))
+        return min(factor, ENDLESS_FACTOR_MAX) if is_small and not self._has_deadline else factor
 
     def note(
         self, node: int, error: SekaliError, factor: float, now: float, is_quick: bool
     ) -> None:
         """`is_quick` keeps the pause short, for a verdict that needs many responses."""
         self.last = error
+        self._was_quick = is_quick
         self.failed.pop(node, None)
         self.failed[node] = Failure(error, now + error.facts.get("retry_after", 0))
         # Short attempts are to give many chances, which growing pauses would take away again.

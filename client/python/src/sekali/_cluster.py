@@ -25,6 +25,7 @@ from ._outages import Outages
 from ._runtime import Runtime
 from ._settings import Settings
 from ._span import USUAL, Span
+from ._token import NoToken
 from ._wire import encode
 
 # Behind one address, so many connections must reach another cluster, and none this one.
@@ -35,6 +36,8 @@ AGREED_SECONDS = 1
 IMMEDIATE_REPEATS = 3
 # No sleep is longer, so that a call notices its end.
 SLEEP_STEP_SECONDS = 0.25
+# Unless the last attempt has timed out, little suggests that the next will take all its time.
+LOOK_AHEAD_SECONDS_MAX = 3
 
 Fields = dict[str, Any]
 # It is called for each attempt, with the seconds that the node may wait.
@@ -66,6 +69,8 @@ class _Call:
     repeats: int = 0
     address: str | None = None
     """Of the latest attempt."""
+    awaits_token: bool = False
+    """The latest attempt had an earlier token, because the function had not returned yet."""
 
 
 class Cluster:
@@ -110,7 +115,7 @@ class Cluster:
             final,
             span,
             span.outages or self._outages,
-            Attempts(len(self.nodes.urls)),
+            Attempts(len(self.nodes.urls), has_deadline=timeout < math.inf),
             began,
             began + wait + timeout,
             self.runtime.life,
@@ -131,15 +136,15 @@ class Cluster:
         self.shard = number, count
         self.nodes.note_own(headers.get("sekali-identity"))
 
-    async def leave_node(self) -> None:
+    def leave_node(self) -> None:
         """The next call begins at another node."""
-        await self._leave(self._current, self.nodes.addresses[self._current])
+        self._leave(self._current, self.nodes.addresses[self._current].in_use)
 
-    async def _leave(self, node: int, address: str | None) -> None:
+    def _leave(self, node: int, address: str | None) -> None:
         """Calls that fail together move on by one node and one address, not by one each."""
         if self._current == node:
             self._current = (node + 1) % len(self.nodes.urls)
-        await self.nodes.leave_address(node, address)
+        self.nodes.addresses[node].leave(address)
 
     async def _attempt(self, call: _Call) -> Reply | None:
         """Returns None if the attempt has failed and can be repeated."""
@@ -151,17 +156,24 @@ class Cluster:
         content = encode(call.body(wait)) if callable(call.body) else call.body
         query = call.query(wait) if callable(call.query) else call.query
         factor = attempts.time_factor(node, len(content or b""))
-        call.address = self.nodes.addresses[node]
+        limit = self.settings.attempt_timeout * factor
         try:
-            token = await self.settings.token.current(self.runtime)
-        except SekaliError as no_token:
-            self._raise_if_over(call)
-            await self._failed(call, node, no_token, factor)
+            token, call.awaits_token = await self.settings.token.current(
+                self.runtime, min(call.deadline, now() + limit), lambda: self._step(call)
+            )
+        except NoToken as no_token:
+            await self._failed(call, node, no_token.error, factor)
             return None
+        # A lookup that hangs leaves half of the time, in which an open connection may serve.
+        began = now()
+        call.address = await self.nodes.addresses[node].choose(
+            min(call.deadline - began, limit) / 2
+        )
+        limit = max(limit - (now() - began), limit / 2)
         # Whoever cancels a call then raises the epoch. So the session is read before the test.
         session = self.nodes.session_for(call.route)
         self._raise_if_over(call)
-        seconds = min(call.deadline - now(), self.settings.attempt_timeout * factor + wait)
+        seconds = min(call.deadline - now(), limit + wait)
         request = Request(
             call.route, content, query, token, session, seconds, call.deadline, call.address
         )
@@ -223,12 +235,13 @@ class Cluster:
     ) -> None:
         call.attempts.note(node, error, factor, self.runtime.monotonic(), is_quick)
         if is_fault_of_node(error):
-            await self._leave(node, call.address)
+            self._leave(node, call.address)
         attempts = call.attempts
         next_node = attempts.next_node(self._current, self.runtime.monotonic())
-        await self._report(
-            call, error, self.settings.attempt_timeout * attempts.time_factor(next_node, 0)
-        )
+        seconds = self.settings.attempt_timeout * attempts.time_factor(next_node, 0)
+        if not attempts.has_timed_out:
+            seconds = min(seconds, LOOK_AHEAD_SECONDS_MAX)
+        await self._report(call, error, seconds)
 
     async def _report(self, call: _Call, error: SekaliError, next_seconds: float) -> None:
         writes = not call.route.startswith("GET")
@@ -242,7 +255,7 @@ class Cluster:
         attempts.note_refusal(token)
         await self._failed(call, node, error, 1, attempts.refusals <= 2 * BALANCED_REFUSALS)
         is_known = self._agreed[:2] == (token, error.detail) and now < self._agreed[2]
-        if may_change or not (is_known or attempts.is_refusal_agreed):
+        if may_change or call.awaits_token or not (is_known or attempts.is_refusal_agreed):
             return
         if not is_known:
             self._agreed = token, error.detail, now + AGREED_SECONDS
@@ -277,6 +290,11 @@ class Cluster:
             self._raise_if_over(call)
             await self.runtime.sleep(min(left, SLEEP_STEP_SECONDS))
         raise call.attempts.given_up()
+
+    def _step(self, call: _Call) -> float:
+        """The seconds for which the call may wait before it looks again whether it is over."""
+        self._raise_if_over(call)
+        return min(max(0, call.deadline - self.runtime.monotonic()), SLEEP_STEP_SECONDS)
 
     def _raise_if_over(self, call: _Call) -> None:
         span, runtime = call.span, self.runtime

@@ -5,6 +5,7 @@ from typing import Any
 
 import httpx
 
+from ._addresses import Addresses
 from ._errors import InvalidRequest, OutcomeUnknown, SekaliError, Unavailable, error_of
 from ._runtime import Runtime
 from ._session import FENCED, Session
@@ -49,8 +50,7 @@ class Nodes:
         self.session = Session()
         self.foreign: dict[int, int] = {}
         """How often each node has shown another identity, since any has shown this one."""
-        self.addresses: list[str | None] = [None] * len(urls)
-        """The one in use for each name. None leaves the choice to the system."""
+        self.addresses = [Addresses(runtime, httpx.URL(url).host) for url in urls]
         self._runtime = runtime
         self._headers = settings.headers
 
@@ -89,13 +89,6 @@ class Nodes:
         self.tenure = Tenure()
         self.foreign = {}
         self.session.begin_anew()
-
-    async def leave_address(self, node: int, failed: str | None) -> None:
-        """A name may have the addresses of several nodes, and a frozen one accepts connections."""
-        found = await self._runtime.addresses_of(httpx.URL(self.urls[node]).host)
-        if self.addresses[node] == failed:
-            later = [each for each in found if each > (failed or found[0])]
-            self.addresses[node] = min(later or found) if len(found) > 1 else None
 
     async def _exchange(self, url: str, asked: Request) -> httpx.Response:
         method, path = asked.route.split()

@@ -44,6 +44,7 @@ class OnAsyncio(Runtime):
         self.publishes = asyncio.Semaphore(PUBLISHES_MAX)
         self._loop: asyncio.AbstractEventLoop | None = None
         self._cleanups: set[asyncio.Task[None]] = set()
+        self._steps: list[Task] = []
         self._turn = asyncio.Lock()
         self._blocked_seconds = 0.0
         self._reports = 0
@@ -108,12 +109,18 @@ class OnAsyncio(Runtime):
             if earlier:
                 await asyncio.wait(earlier)
             await self.give_back_all()
+            for step in self._steps:
+                step.cancel()
             await self.transport.aclose()
 
         await self.clean_up(disconnect(list(self._cleanups)))
 
     def spawn(self, work: Coroutine[Any, Any, None]) -> Task:
         return _Task(work)
+
+    def beside(self, work: Coroutine[Any, Any, None]) -> Task:
+        self._steps = [*(step for step in self._steps if not step.done()), _Task(work)]
+        return self._steps[-1]
 
     def channel(self) -> Channel[Any]:
         return _Channel()

@@ -9,7 +9,7 @@ import threading
 import time
 from collections.abc import Callable, Coroutine
 from contextlib import closing
-from contextvars import copy_context
+from contextvars import Context, copy_context
 from ssl import SSLContext
 from typing import Any, cast
 
@@ -89,15 +89,31 @@ class OnThreads(Runtime):
     def spawn(self, work: Coroutine[Any, Any, None]) -> Task:
         return _Task(work)
 
+    def beside(self, work: Coroutine[Any, Any, None]) -> Task:
+        context = copy_context()
+        try:
+            return _Task(work, context)
+        except RuntimeError:  # From Python 3.12 on, no thread starts while the program exits.
+            run(work)
+            return Ended()
+
     def channel(self) -> Channel[Any]:
         return _Channel()
 
 
+class Ended:
+    def cancel(self) -> None:
+        """Nothing is left to cancel."""
+
+    def done(self) -> bool:
+        return True
+
+
 class _Task:
-    def __init__(self, work: Coroutine[Any, Any, None]) -> None:
+    def __init__(self, work: Coroutine[Any, Any, None], context: Context | None = None) -> None:
         def run_and_close() -> None:
             try:
-                run(work)
+                run(work) if context is None else context.run(run, work)
             finally:
                 close_connections()
 

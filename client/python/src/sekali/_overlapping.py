@@ -75,7 +75,7 @@ async def hedged(cluster: Cluster, route: str, body: dict[str, Any], span: Span)
         return await cluster.call(route, body, span=replace(own, timeout=deadline - now()))
 
     async def call_elsewhere(own: Span) -> Reply:
-        await cluster.leave_node()
+        cluster.leave_node()
         return await call(own)
 
     try:

@@ -6,7 +6,7 @@ from datetime import datetime
 from typing import Any, Literal, TypedDict
 
 from ._cluster import Cluster
-from ._errors import log
+from ._errors import PositionError, log
 from ._models import STORED_FIELDS, StoredEvent
 from ._router import Router
 from ._span import USUAL, Span
@@ -98,6 +98,8 @@ class Reader:
 
 class Follower(Reader):
     _options = FollowOptions
+    _yielded_to: int | None = None
+    """The last event's position, or else the start. Empty pages move only the cursor."""
 
     async def next_page(self) -> list[StoredEvent]:
         if "after" not in self._query and "since" not in self._query:
@@ -106,7 +108,22 @@ class Follower(Reader):
             newest = {"topic": self._topic, "order": "desc", "limit": 1, **LINEARIZABLE}
             reply = await cluster.call("GET /events", query=newest)
             self._query.update(after=reply.position, history=reply.history)
-        return await self._page(_poll, FOLLOW_POLL_SECONDS, Span(math.inf))
+        if self._yielded_to is None:
+            self._yielded_to = self._query.get("after", 0)
+        while True:
+            try:
+                events = await self._page(_poll, FOLLOW_POLL_SECONDS, Span(math.inf))
+            except PositionError as error:
+                # Another cluster shares the position 0, so only a reader without a past goes on.
+                shared = error.facts.get("shared_position", -1)
+                if shared < int(self._yielded_to) or shared == self._query.get("after"):
+                    raise
+                # The old history stays until a page arrives, so a further restore is noticed.
+                self._query["after"] = shared
+                self._forgotten_to = min(self._forgotten_to, shared)
+            else:
+                self._yielded_to = events[-1].position if events else self._yielded_to
+                return events
 
 
 def _poll(cluster: Cluster, seconds: float) -> dict[str, Any]:

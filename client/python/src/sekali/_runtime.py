@@ -168,4 +168,8 @@ class Runtime(ABC):
     def spawn(self, work: Coroutine[Any, Any, None]) -> Task: ...
 
     @abstractmethod
+    def beside(self, work: Coroutine[Any, Any, None]) -> Task:
+        """Runs a step of a call that may hang, in the caller's context. Closing awaits none."""
+
+    @abstractmethod
     def channel(self) -> Channel[Any]: ...
