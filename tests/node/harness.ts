@@ -377,6 +377,12 @@ export async function reachNewestFormat({ clock, backend, replica }: TestNode): 
   }
 }
 
+/** Before this, a new cluster lets a stream wait for the clock. */
+export async function reachIdentity(node: TestNode): Promise<void> {
+  await reachNewestFormat(node)
+  await turnsUntil(() => node.backend.standing().identity !== null)
+}
+
 /** Lets everything run that waits for nothing but its turn, until the condition holds. */
 export async function turnsUntil(condition: () => boolean): Promise<void> {
   for (let turns = 0; turns < 10_000; turns += 1) {

@@ -160,6 +160,26 @@ export async function identify(
   }
 }
 
+/** A new cluster gets its identity two commits after its first election. */
+const IDENTITY_WAIT_MS_MAX = 500
+
+/** Waits a moment if the cluster is about to get its identity. */
+export async function waitForIdentity({
+  backend,
+  monotonicMs,
+}: Pick<Node, 'backend' | 'monotonicMs'>): Promise<void> {
+  const { identity, leader, lastPosition } = backend.standing()
+  if (identity !== null || leader === null) return
+  const machine = backend.machine(HistoryMachine)
+  if (lastPosition > 0 && !machine.needsId) return
+  await backend.waitFor(
+    BACKUP,
+    ID_KEY,
+    monotonicMs() + IDENTITY_WAIT_MS_MAX,
+    () => machine.clusterId,
+  )
+}
+
 function drawName(random: () => number): string {
   return Math.floor(random() * Number.MAX_SAFE_INTEGER).toString(36)
 }

@@ -11,7 +11,7 @@ import {
 } from './history.ts'
 import { backupRoutes } from './routes.ts'
 
-export { HistoryMachine, refuseOtherHistory } from './history.ts'
+export { HistoryMachine, refuseOtherHistory, waitForIdentity } from './history.ts'
 
 const HISTORY_BYTES_MAX = 64 * 1024
 

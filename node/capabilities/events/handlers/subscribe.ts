@@ -19,7 +19,7 @@ import type { Env } from '../../../front/http/env.ts'
 import { badParameter, readDecimal } from '../../../front/http/query.ts'
 import { refuseIfAhead, refuseIfUnreadable } from '../../../front/http/wait.ts'
 import { parseTopicPattern } from '../../../util/topic-pattern.ts'
-import { refuseOtherHistory } from '../../backup/index.ts'
+import { refuseOtherHistory, waitForIdentity } from '../../backup/index.ts'
 import type { Sink, Subscription } from '../follow/sink.ts'
 import { CLOUD_EVENT_STREAM, EVENT_STREAM } from '../follow/stream-text.ts'
 import type { EventsApi } from '../needs.ts'
@@ -64,6 +64,7 @@ async function answerStream(api: EventsApi, c: Context<Env>, query: Query): Prom
   caller.need('read', topic ?? '**', 'topic')
   // A node that rebuilds is stale, so it begins the stream and ends it.
   if (!api.backend.unready().includes('rebuilding')) await refuseIfUnreadable(api)
+  await waitForIdentity(api)
   await refuseOtherHistory(api, query.history, after ?? 0)
   await refuseIfAhead(api, lastEventId === undefined ? 'after' : 'Last-Event-ID', after ?? 0)
   // Hono also calls this for HEAD, and would wait for the end of the stream.
@@ -71,7 +72,12 @@ async function answerStream(api: EventsApi, c: Context<Env>, query: Query): Prom
 
   const format = wantsCloudEvents(c) ? CLOUD_EVENT_STREAM : EVENT_STREAM
   const { outgoing } = c.env
-  const stream = new EventStream(outgoing, api.memory, () => caller.stillMay('read', topic ?? '**'))
+  // A client learns the identity only from the head of a response, so it must connect again.
+  const hasIdentity = api.backend.standing().identity !== null
+  const mayGoOn = (): boolean =>
+    (hasIdentity || api.backend.standing().identity === null) &&
+    caller.stillMay('read', topic ?? '**')
+  const stream = new EventStream(outgoing, api.memory, mayGoOn)
   const isFiltered = [
     query.source,
     query.since,
@@ -118,13 +124,13 @@ function lastEventIdOf(text: string | undefined): number | undefined {
 class EventStream implements Sink {
   readonly #outgoing: ServerResponse
   readonly #memory: Memory
-  readonly #mayStillRead: () => boolean
+  readonly #mayGoOn: () => boolean
   #unsentBytes = 0
 
-  constructor(outgoing: ServerResponse, memory: Memory, mayStillRead: () => boolean) {
+  constructor(outgoing: ServerResponse, memory: Memory, mayGoOn: () => boolean) {
     this.#outgoing = outgoing
     this.#memory = memory
-    this.#mayStillRead = mayStillRead
+    this.#mayGoOn = mayGoOn
   }
 
   open(subscription: Subscription, retryMs: number): void {
@@ -136,6 +142,10 @@ class EventStream implements Sink {
   }
 
   begin(position: number, forgottenTo?: number): void {
+    if (!this.#mayGoOn()) {
+      this.end()
+      return
+    }
     const start = JSON.stringify({ position, forgotten_to: forgottenTo })
     this.#outgoing.write(`event: ${START_EVENT}\nid: ${position}\ndata: ${start}\n\n`)
   }
@@ -145,7 +155,7 @@ class EventStream implements Sink {
   }
 
   take(events: Uint8Array): boolean {
-    if (!this.#mayStillRead()) {
+    if (!this.#mayGoOn()) {
       this.end()
       return false
     }
@@ -165,12 +175,12 @@ class EventStream implements Sink {
   }
 
   members(appliedIndex: number, list: string): void {
-    if (this.#outgoing.writableEnded || !this.#mayStillRead()) return
+    if (this.#outgoing.writableEnded || !this.#mayGoOn()) return
     this.#outgoing.write(`${MEMBERS_LINE}${appliedIndex} ${list}\n\n`)
   }
 
   idle(position: number | null): void {
-    if (!this.#mayStillRead()) {
+    if (!this.#mayGoOn()) {
       this.end()
       return
     }

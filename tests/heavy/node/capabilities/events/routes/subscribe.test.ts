@@ -7,6 +7,7 @@ import { createApiServer } from '../../../../../../node/front/http/server.ts'
 import {
   type NodeOptions,
   READY_GRACE_MS,
+  reachIdentity,
   startNode,
   startNodes,
   type TestNode,
@@ -15,8 +16,9 @@ import {
 
 const LOOPBACK = '127.0.0.1'
 
-async function listen(options: NodeOptions = {}) {
+async function listen(options: NodeOptions = {}, hasIdentity = true) {
   const node = await startNode(options)
+  if (hasIdentity) await reachIdentity(node)
   const server = createApiServer(node.api, node.app, 100)
   const port = await server.listen(LOOPBACK, 0)
   onTestFinished(() => server.close(0))
@@ -99,6 +101,39 @@ test('while a stream is open, the node asks its leader to hold nothing back', as
 
   stream.answer.destroy()
   await expect.poll(() => node.backend.clientsWait).toBe(false)
+})
+
+describe('before the cluster has an identity', () => {
+  test.each(['an event', 'a heartbeat'])('a stream ends once, in place of %s', async (next) => {
+    const { node, get, publish } = await listen({}, false)
+    await publish('o-1')
+    const early = await get('/subscribe?after=0')
+    await early.has('"o-1"')
+
+    await reachIdentity(node)
+    if (next === 'an event') await publish('o-2')
+    else node.clock.advance(2_500)
+    await early.end()
+    const later = await get('/subscribe?after=1')
+    await publish('o-3')
+    await later.has('"o-3"')
+
+    expect(early.ids).toEqual([1])
+    expect(later.answer.headers['sekali-identity']).toBe(node.backend.standing().identity)
+  })
+
+  test('a new cluster lets a stream wait for it', async () => {
+    const { node, get } = await listen({}, false)
+    node.clock.advance(1)
+    node.clock.advance(59_900) // The harness raises the log format after a minute.
+    const waits = vi.spyOn(node.backend, 'waitFor')
+    const stream = get('/subscribe')
+    await expect.poll(() => waits).toHaveBeenCalled()
+
+    await reachIdentity(node)
+
+    expect((await stream).answer.headers['sekali-identity']).toBe(node.backend.standing().identity)
+  })
 })
 
 describe('a stream with filters', () => {
@@ -317,7 +352,7 @@ describe('a node that cannot have the newest events', () => {
         void node.publish({ topic: 'orders', event_id: 'not applied' })
       },
     ],
-  ])('ends its streams within seven seconds if it %s', async (_, fault) => {
+  ])('ends its streams after about seven seconds if it %s', async (_, fault) => {
     const { node, get } = await listen()
     const stream = await get('/subscribe')
     await stream.has('event: start')
@@ -327,7 +362,8 @@ describe('a node that cannot have the newest events', () => {
     await stream.end()
 
     expect(ms).toBeGreaterThanOrEqual(READY_GRACE_MS)
-    expect(ms).toBeLessThanOrEqual(7_000)
+    // Up to a second until the next probe, its six seconds, and the next check of the streams.
+    expect(ms).toBeLessThanOrEqual(7_500)
   })
 
   test('still sends what it has stored, refuses to wait, and keeps streams again when it recovers', async () => {
@@ -399,6 +435,7 @@ describe('a position that the cluster never gave out', () => {
   test('is not mistaken for one that this node only lacks', async () => {
     const [n1, n2] = (await startNodes(2)) as [TestNode, TestNode]
     const client = new AbortController()
+    for (const node of [n1, n2]) await reachIdentity(node)
     n2.replica.pauseApply()
     await n1.publish([1, 2].map((id) => ({ topic: 'a', event_id: `${id}` })))
 
