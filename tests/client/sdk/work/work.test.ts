@@ -3,8 +3,8 @@
 import { describe, expect, test } from 'vitest'
 import type { Message } from '../../../../client/contract/api/queue.ts'
 import type { HttpRequest } from '../../../../client/sdk/platform/transport.ts'
-import { startNode } from '../../../node/harness.ts'
 import { jobsOf } from '../../../node/capabilities/queue/jobs.ts'
+import { startNode } from '../../../node/harness.ts'
 import { A, B, problem } from '../world.ts'
 import { eventsOf, openScene, publish, sleepy, throughApp, until } from './work-scene.ts'
 
