@@ -1,4 +1,4 @@
-// The parts of a node that do something for clients, such as the locks. machine/README.md explains
+// The parts of a node that do something for clients, such as the locks. node/machine/README.md explains
 // how to add one.
 
 import { sessions } from '../front/http/preconditions.ts'

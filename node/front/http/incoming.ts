@@ -8,7 +8,7 @@ import type { Env } from './env.ts'
 
 const GET_BODY_BYTES_MAX = 64 * 1024
 
-/** Not decoded: a space is still `%20`, and `../..` can be the id of an event. */
+/** Not decoded: a space is still `%20`, and `..` can be the id of an event. */
 export function rawPath(_: Request, context?: { env?: unknown }): string {
   return pathOf((context!.env as Env['Bindings']).incoming.url!)
 }

@@ -118,7 +118,7 @@ test('only gated-level.ts calls the open LevelDB of a store', () => {
   const calls = textOf('node/leveldb/open-level.ts').match(/\bnative\.\w+/g)
 
   expect(users.map((file) => file.split(path.sep).slice(-2).join('/')).sort()).toEqual([
-    'data-dir/first-release/store.ts', // It only reads, and only the database of release 0.1.
+    'first-release/store.ts', // It only reads, and only the database of release 0.1.
     'leveldb/directory-lock.ts', // Its database is empty.
     'leveldb/gated-level.ts',
     'leveldb/native-batches.ts',

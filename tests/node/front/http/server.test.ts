@@ -307,7 +307,7 @@ describe('paths', () => {
 
   test('dots are part of a name', async () => {
     const { node, port } = await listen()
-    await node.publish({ topic: 'a', event_id: '../..' })
+    await node.publish({ topic: 'a', event_id: '..' })
     const wire = new Wire(port)
 
     wire.send('GET /events/a/.. HTTP/1.1\r\nHost: a\r\n\r\n')

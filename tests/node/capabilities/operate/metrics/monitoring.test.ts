@@ -50,7 +50,7 @@ test('so do the rules', async () => {
   expect(asked.filter((name) => !shown.has(name))).toEqual([])
 })
 
-const pageOf = (file: string) => readFileSync(path.join(MONITORING, '../../..', file), 'utf8')
+const pageOf = (file: string) => readFileSync(path.join(MONITORING, '../..', file), 'utf8')
 const found = (text: string, pattern: RegExp) =>
   [...text.matchAll(pattern)].map((match) => match.slice(1).join(' ')).sort()
 
