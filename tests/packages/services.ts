@@ -43,7 +43,7 @@ export async function startProxy(nodes) {
   let current = 0
   const server = createServer((incoming, response) => {
     const refuse = (status) => response.writeHead(status).end('the proxy has no backend')
-    if (proxy.status !== null || incoming.url === '/cluster') {
+    if (proxy.status !== null || incoming.url.startsWith('/cluster')) {
       proxy.refused += 1
       return refuse(proxy.status ?? 404)
     }

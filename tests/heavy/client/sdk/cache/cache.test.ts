@@ -12,7 +12,7 @@ function onRequest(nodes: readonly TestNode[], seen: () => void): void {
   for (const node of nodes) {
     const { request } = node
     const watched = (path: string, init?: RequestInit) => {
-      if (path.startsWith('/cache/') && path !== '/cache/watch') seen()
+      if (path.startsWith('/cache/') && !path.startsWith('/cache/watch')) seen()
       return request(path, init)
     }
     Object.assign(node, { request: watched })

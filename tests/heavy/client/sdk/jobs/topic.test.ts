@@ -131,7 +131,8 @@ test('neither parsePayload nor onRetry can end a worker', async () => {
   await publish('a', { payload: { isBad: true } })
   await publish('b')
   const faults = [problem({ code: 'no_leader' }), problem({ code: 'internal' })]
-  network.through = ({ path }, pass) => (path === '/queue/consume' && faults.shift()) || pass()
+  network.through = ({ path }, pass) =>
+    (path.startsWith('/queue/consume') && faults.shift()) || pass()
   const parsePayload = (json) => JSON.parse(json.replace('true', ''))
 
   client({ parsePayload, onRetry: () => JSON.parse('') }).work(
