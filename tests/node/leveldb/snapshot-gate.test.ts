@@ -6,26 +6,30 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import fc from 'fast-check'
 import { Level } from 'level'
 import { expect, onTestFinished, vi } from 'vitest'
+import { gatedLevel, type NativeLevel } from '../../../node/leveldb/gated-level.ts'
 import { openLevel } from '../../../node/leveldb/open-level.ts'
-import { type CallKind, SnapshotGate } from '../../../node/leveldb/snapshot-gate.ts'
+import { SnapshotGate } from '../../../node/leveldb/snapshot-gate.ts'
 import { ALL_KEYS, firstOf } from '../../../node/leveldb/sorted-store.ts'
+import { WriteGuard } from '../../../node/leveldb/write-guard.ts'
 import { test } from '../../fixture.ts'
 
 const ROOT = path.join(import.meta.dirname, '../../..')
 
+type Kind = 'read' | 'change'
+
 interface Call {
-  readonly kind: CallKind
-  readonly beside: CallKind[]
+  readonly kind: Kind
+  readonly place: number
+  readonly beside: Kind[]
   readonly end: () => void
 }
 
-test('in any history, calls begin in order, and no read overlaps a write and what could flush it', async () => {
+test('in any history, no read waits or overlaps two changes, and changes run one by one in order', async () => {
   // A number ends one of the running calls. Every other call fails.
-  const step = fc.oneof(fc.constantFrom<CallKind>('read', 'write', 'flush'), fc.nat(9))
+  const step = fc.oneof(fc.constantFrom<Kind>('read', 'change'), fc.nat(9))
   const property = fc.asyncProperty(fc.array(step, { minLength: 30 }), async (steps) => {
     const gate = new SnapshotGate()
     const [running, begun]: [Call[], Call[]] = [[], []]
-    const kinds = steps.filter((kind) => typeof kind === 'string')
 
     for (const [place, kind] of steps.entries()) {
       if (typeof kind === 'number') running.splice(kind % running.length, 1)[0]?.end()
@@ -33,35 +37,74 @@ test('in any history, calls begin in order, and no read overlaps a write and wha
         const { promise, resolve, reject } = Promise.withResolvers<void>()
         const begin = (): Promise<void> => {
           const beside = running.map((other) => other.kind)
-          const call = { kind, beside, end: place % 2 === 0 ? resolve : reject }
+          const call = { kind, place, beside, end: place % 2 === 0 ? resolve : reject }
           for (const other of running) other.beside.push(kind)
           running.push(call)
           begun.push(call)
           return promise
         }
-        gate.run(kind, begin).catch(() => {})
+        gate[kind](begin).catch(() => {})
+        if (kind === 'read') expect(begun.at(-1)?.place).toBe(place)
       }
       await nextTurn()
     }
     for (; running.length > 0; await nextTurn()) running.pop()!.end()
 
-    expect(begun.map(({ kind }) => kind)).toEqual(kinds)
-    for (const { beside } of begun.filter(({ kind }) => kind === 'read')) {
-      const others = beside.filter((kind) => kind !== 'read')
-      if (others.includes('write')) expect(others).toEqual(['write'])
+    expect(begun.filter(({ kind }) => kind === 'change').map(({ place }) => place)).toEqual(
+      steps.flatMap((kind, place) => (kind === 'change' ? [place] : [])),
+    )
+    for (const { kind, beside } of begun) {
+      const changes = beside.filter((other) => other === 'change')
+      expect(changes.length).toBeLessThanOrEqual(kind === 'read' ? 1 : 0)
     }
   })
   await fc.assert(property)
 })
 
-test('reads and writes go on during a long compaction', async () => {
-  const gate = new SnapshotGate()
-  gate.run('flush', () => new Promise(() => {}))
-  const kinds = ['read', 'write', 'flush', 'read', 'write'] as const
+test('a compaction delays writes only until it has replaced the memtable, and a stalled write delays no read', async ({
+  directory,
+}) => {
+  const native = new Level(directory, { keyEncoding: 'view', valueEncoding: 'view' }) as NativeLevel
+  await native.open()
+  const compactRange = native.compactRange.bind(native)
+  const moment = () => Promise.withResolvers<void>()
+  const [called, replacing, stalled, room, ending] = [
+    moment(),
+    moment(),
+    moment(),
+    moment(),
+    moment(),
+  ]
+  native.compactRange = async (start, end) => {
+    called.resolve()
+    await replacing.promise
+    await compactRange(start, end)
+    await ending.promise
+  }
+  const guard = new WriteGuard(directory)
+  const writes = vi.spyOn(guard, 'run').mockImplementation(() => {
+    stalled.resolve()
+    return room.promise
+  })
+  const level = gatedLevel(native, guard)
+  const read = () => level.getMany([Buffer.from('e')])
 
-  const results = await Promise.all(kinds.map((kind) => gate.run(kind, () => kind)))
+  const compacted = level.compactRange(ALL_KEYS.gte, ALL_KEYS.lte)
+  const written = [level.batch().write(), level.batch().write()]
+  await called.promise
+  await read()
+  await new Promise((resolve) => setTimeout(resolve, 100))
+  expect(writes).not.toHaveBeenCalled()
 
-  expect(results).toEqual(kinds)
+  replacing.resolve()
+  await stalled.promise
+  expect(await read()).toEqual([undefined])
+
+  room.resolve()
+  await Promise.all(written)
+  ending.resolve()
+  await compacted
+  await level.close()
 })
 
 test('a slow lookup lets one write pass, and delays the next write and a flush', async ({
