@@ -7,7 +7,9 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { CopyMeter, PROGRESS_LINE_MS } from '../../client/contract/api/copy-progress.ts'
 import { IN_STORE } from '../data-dir/entries.ts'
+import type { Log } from '../util/log.ts'
 import { LiveTables } from './live-tables.ts'
 import { compareKeys, type SortedStore } from './sorted-store.ts'
 import { DamagedTableError } from './store-errors.ts'
@@ -21,6 +23,8 @@ import { firstWhere } from './table-index.ts'
  */
 const IN_ORDER_FILE = IN_STORE.keysInOrder
 
+const TASK = 'searching the store for old values'
+
 export interface MisplacedKeys {
   readonly newest: readonly Version[]
   /** False if damage has hidden some keys from the search. The verifier deals with that damage. */
@@ -28,7 +32,10 @@ export interface MisplacedKeys {
 }
 
 /** Call this before LevelDB opens, which may compact at once, and drop a deletion. */
-export async function findMisplacedKeys(directory: string): Promise<MisplacedKeys> {
+export async function findMisplacedKeys(
+  directory: string,
+  log?: Pick<Log, 'info'>,
+): Promise<MisplacedKeys> {
   const [current, inOrder] = await Promise.all(
     ['CURRENT', IN_ORDER_FILE].map((name) =>
       readFile(join(directory, name), 'utf8').catch(() => null),
@@ -37,7 +44,7 @@ export async function findMisplacedKeys(directory: string): Promise<MisplacedKey
   if (current === null || current === inOrder) return { newest: [], isComplete: true }
   const tables = new LiveTables(directory, { written() {}, replaced() {} })
   try {
-    return await new Search(tables).run(directory)
+    return await new Search(tables).run(directory, log)
   } finally {
     await tables.close()
   }
@@ -77,13 +84,9 @@ class Search {
     this.#tables = tables
   }
 
-  async run(directory: string): Promise<MisplacedKeys> {
-    for (const table of this.#tables.all()) {
-      const { level, smallest: gte, largest: lte } = table.facts
-      // The tables of level 0 are newer than all below, and leave it together if they overlap.
-      if (level === 0) continue
-      const near = this.#tables.around({ gte, lte })
-      if (!near.some((other) => isRival(other, table) && other.overlaps({ gte, lte }))) continue
+  async run(directory: string, log?: Pick<Log, 'info'>): Promise<MisplacedKeys> {
+    const tables = this.#tables.all().filter((table) => this.#hasRival(table))
+    for (const table of log === undefined ? tables : withProgress(tables, log)) {
       await table.prefetch()
       await this.#search(table).catch((error) => {
         if (!(error instanceof DamagedTableError)) throw error
@@ -92,6 +95,14 @@ class Search {
     }
     if (this.#newest.size > 0) await this.#leaveOutLogged(directory)
     return { newest: [...this.#newest.values()], isComplete: this.#isComplete }
+  }
+
+  #hasRival(table: TableFile): boolean {
+    const { level, smallest: gte, largest: lte } = table.facts
+    // The tables of level 0 are newer than all below, and leave it together if they overlap.
+    if (level === 0) return false
+    const near = this.#tables.around({ gte, lte })
+    return near.some((other) => isRival(other, table) && other.overlaps({ gte, lte }))
   }
 
   async #search(table: TableFile): Promise<void> {
@@ -134,6 +145,24 @@ class Search {
       }
     }
   }
+}
+
+/** The node serves nothing during the search, so without these lines it would seem to hang. */
+function* withProgress(tables: readonly TableFile[], log: Pick<Log, 'info'>): Generator<TableFile> {
+  if (tables.length === 0) return
+  const meter = new CopyMeter()
+  let loggedMs = Number.NEGATIVE_INFINITY
+  for (const [done, table] of tables.entries()) {
+    const nowMs = performance.now()
+    const { seconds_left } = meter.note(done, tables.length, nowMs)
+    if (nowMs - loggedMs >= PROGRESS_LINE_MS) {
+      loggedMs = nowMs
+      const percent = Math.floor((100 * done) / tables.length)
+      log.info(TASK, { tables: tables.length, percent, seconds_left })
+    }
+    yield table
+  }
+  log.info(TASK, { tables: tables.length, percent: 100, seconds_left: 0 })
 }
 
 /** Whether `other` must have no newer version of any key than `table`. */

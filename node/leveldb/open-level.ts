@@ -4,6 +4,7 @@ import { existsSync, readdirSync } from 'node:fs'
 import { open, readdir, readFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { Level } from 'level'
+import type { Log } from '../util/log.ts'
 import { CheckedStore } from './checked-store.ts'
 import { checked } from './checksums.ts'
 import { beginConversion } from './conversion.ts'
@@ -45,6 +46,9 @@ export interface LevelOptions {
   readonly onWriteFailure?: ((error: StoreWriteError) => void) | undefined
   readonly writeBufferBytes?: number | undefined
   readonly needsEvidence?: (key: Uint8Array) => boolean
+  readonly log?: Pick<Log, 'info'> | undefined
+  /** Runs after the search for misplaced keys, which can be long, and before LevelDB reads any file. */
+  readonly beforeOpen?: () => Promise<void>
 }
 
 export async function openLevel(
@@ -59,9 +63,10 @@ export async function openLevel(
     }
   }
 
-  const misplaced = await findMisplacedKeys(directory).catch(async (error) => {
+  const misplaced = await findMisplacedKeys(directory, options.log).catch(async (error) => {
     throw await classified(error, directory)
   })
+  await options.beforeOpen?.()
   const verifier = new TableVerifier(directory, options.onDamage ?? (() => {}))
   const native = new Level(directory, {
     keyEncoding: 'view',
@@ -147,8 +152,8 @@ async function settleFormat(raw: Database, directory: string, exists: boolean): 
 
 /**
  * compactRange() flushes the memtable, but reports no error. If writing a table has failed, the next write
- * throws. If LevelDB could not create the next write-ahead log, or has merged the request into a
- * concurrent write, only the MANIFEST shows that nothing has happened.
+ * throws. If LevelDB could not create the next write-ahead log, only the MANIFEST shows that nothing has
+ * happened.
  */
 async function flushMemtable(
   level: GatedLevel,
