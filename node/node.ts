@@ -12,6 +12,7 @@ import { makeDirectory } from './background/data-directory.ts'
 import { watchWrites } from './background/write-watch.ts'
 import type { Config } from './config/settings.ts'
 import { refuseMovedTopics } from './config/stored-places.ts'
+import { refuseIfRemoved } from './data-dir/marks.ts'
 import type { RemovedError } from './data-dir/removed-error.ts'
 import { answerWhileStarting, type StartingProbe } from './front/http/starting-probe.ts'
 import { diskUsageOf } from './front/metrics/disk-usage.ts'
@@ -41,6 +42,7 @@ export async function startNode(config: Config, around: Surroundings): Promise<R
     await makeDirectory(config.dataDir)
     const lock = await lockDirectory(config.dataDir)
     defer(() => lock.release())
+    refuseIfRemoved(config.dataDir)
     const probe = await answerWhileStarting(config.ops)
     defer(() => probe.close())
     const assembly = { config, around, meters: new Meters(), defer }

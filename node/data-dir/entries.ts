@@ -2,7 +2,6 @@
 // changes it. docs/operations/repair.md tells operators what they may delete.
 
 export const ENTRY = {
-  /** With a leading dot, an entry does not count as data for RESTORE_FROM. */
   lock: '.lock',
   log: 'log',
   store: 'state',
@@ -44,6 +43,8 @@ export const IN_STORE = {
   divergedFrom: 'diverged-from',
   /** The log that was beside an outdated store. */
   keptLog: 'raft-log',
+  /** The same until it is complete. */
+  keepingLog: 'raft-log.new',
 } as const
 
 /** An earlier `state.damaged`. Nodes delete these, so no operator must choose the name, unlike `.1`. */
@@ -51,10 +52,3 @@ export const superseded = (number: number): string => `${ENTRY.damaged}.supersed
 
 export const isGivenUpStore = (name: string): boolean =>
   name === ENTRY.damaged || name === superseded(Number(/\d+$/.exec(name)))
-
-/** RESTORE_FROM is used only if all entries are of this kind. */
-export const allowsRestore = (name: string): boolean =>
-  name === 'lost+found' ||
-  name === ENTRY.catchingUp ||
-  name.startsWith('.') ||
-  name.startsWith(ENTRY.damaged)

@@ -1,7 +1,6 @@
 // Finds out all that a start must know about DATA_DIR. It changes nothing, and decides nothing.
 
-import { existsSync } from 'node:fs'
-import { readdir, readFile } from 'node:fs/promises'
+import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { realFiles } from '../../raft/log/files.ts'
 import { liveTablesIn } from '../leveldb/manifest.ts'
@@ -10,10 +9,15 @@ import { ENTRY, isGivenUpStore } from './entries.ts'
 import { isOfFirstRelease } from './first-release/detect.ts'
 import type { Purpose, Rescue } from './steps.ts'
 
-export interface Found {
+export interface Listing {
   readonly path: string
   /** Without links that lead nowhere. */
   readonly names: readonly string[]
+  /** Those links, each with the error that following it gives. */
+  readonly danglingLinks: readonly { readonly name: string; readonly cause: unknown }[]
+}
+
+export interface Found extends Listing {
   /** The names within these entries, if they exist. */
   readonly log: readonly string[]
   readonly store: readonly string[]
@@ -27,16 +31,29 @@ export interface Found {
   readonly tables: readonly string[]
 }
 
+export async function list(path: string): Promise<Listing> {
+  const names: string[] = []
+  const danglingLinks: Listing['danglingLinks'][number][] = []
+  for (const name of await readdir(path)) {
+    await stat(join(path, name)).then(
+      () => names.push(name),
+      (cause) => danglingLinks.push({ name, cause }),
+    )
+  }
+  return { path, names, danglingLinks }
+}
+
 export async function look(path: string, purpose: Purpose): Promise<Found> {
   const at = (name: string): string => join(path, name)
-  const names = (await readdir(path)).filter((name) => existsSync(at(name)))
+  const listing = await list(path)
+  const { names } = listing
   const within = async (name: string) => (names.includes(name) ? readdir(at(name)) : [])
   const mark = [ENTRY.restoreFailed, ENTRY.restoring].find((name) => names.includes(name))
   const isRescue = purpose.type === 'rescue'
   const mustCopyStore = isRescue && purpose.from === null && names.includes(ENTRY.log)
   const store = within(ENTRY.store)
   return {
-    ...{ path, names },
+    ...listing,
     // Otherwise only the replica decides what becomes of a store that cannot be read.
     store: await (mustCopyStore ? store : store.catch(() => [])),
     log: await within(ENTRY.log),

@@ -6,12 +6,18 @@ import { join } from 'node:path'
 import { parseSegmentName } from '../../raft/log/segment.ts'
 import { ENTRY, IN_STORE } from './entries.ts'
 import { execute } from './execute.ts'
+import { RemovedError } from './removed-error.ts'
 import type { Step } from './steps.ts'
 
 const FORK = join(ENTRY.store, IN_STORE.divergedFrom)
 
 export const markRemoved = (dataDir: string): Promise<void> =>
   execute(dataDir, [['write', ENTRY.removed, '']])
+
+/** Call this before all else that can fail a start, because only its exit code says that the node must stay down. */
+export function refuseIfRemoved(dataDir: string): void {
+  if (existsSync(join(dataDir, ENTRY.removed))) throw new RemovedError(dataDir)
+}
 
 export const markCaughtUp = (dataDir: string): Promise<void> =>
   execute(dataDir, [['remove', ENTRY.catchingUp]])
@@ -35,8 +41,20 @@ export function markedFork(dataDir: string): string | null {
  */
 export async function keepLogWithStore(dataDir: string): Promise<void> {
   const kept = join(ENTRY.store, IN_STORE.keptLog)
-  const links = (await readdir(join(dataDir, ENTRY.log)))
-    .filter(parseSegmentName)
-    .map((name): Step => ['link', join(ENTRY.log, name), join(kept, name)])
-  await execute(dataDir, [['remove', kept], ['mkdir', kept], ...links, ['sync', kept]])
+  // A store that was put back brings its own log, which may be the last copy of forked events.
+  if (existsSync(join(dataDir, kept)) && (await readdir(join(dataDir, kept))).length > 0) return
+  const unfinished = join(ENTRY.store, IN_STORE.keepingLog)
+  const segments = (await readdir(join(dataDir, ENTRY.log))).filter(parseSegmentName)
+  const links = segments.flatMap((name): Step[] => [
+    ['link', join(ENTRY.log, name), join(unfinished, name)],
+    // Across volumes it is a copy.
+    ['sync', join(unfinished, name)],
+  ])
+  await execute(dataDir, [
+    ['remove', unfinished],
+    ['mkdir', unfinished],
+    ...links,
+    ['sync', unfinished],
+    ['rename', unfinished, kept],
+  ])
 }

@@ -17,6 +17,8 @@ import { checkTables } from '../leveldb/table-verifier.ts'
 import { discardStore, dropSuperseded, giveUpStore } from './copies.ts'
 import { ENTRY } from './entries.ts'
 import { execute } from './execute.ts'
+import { list } from './look.ts'
+import { refuseDanglingLinks } from './plan.ts'
 
 export interface FoundStore extends Required<Database> {
   readonly store: CheckedStore
@@ -24,7 +26,7 @@ export interface FoundStore extends Required<Database> {
   onDamage(listener: (error: StoreDamagedError) => void): void
 }
 
-interface StoreOptions extends Pick<LevelOptions, 'onWriteFailure' | 'writeBufferBytes'> {
+interface StoreOptions extends Pick<LevelOptions, 'onWriteFailure' | 'writeBufferBytes' | 'log'> {
   readonly isRescue?: boolean
 }
 
@@ -32,7 +34,7 @@ interface StoreOptions extends Pick<LevelOptions, 'onWriteFailure' | 'writeBuffe
 export async function openStore(
   dataDir: string,
   nowMs: number,
-  { isRescue, onWriteFailure, writeBufferBytes }: StoreOptions = {},
+  { isRescue, onWriteFailure, writeBufferBytes, log }: StoreOptions = {},
 ): Promise<FoundStore> {
   const [directory, logDirectory] = [join(dataDir, ENTRY.store), join(dataDir, ENTRY.log)]
   let listener: LevelOptions['onDamage']
@@ -40,6 +42,7 @@ export async function openStore(
     onDamage: (error) => listener?.(error),
     onWriteFailure,
     writeBufferBytes,
+    log,
     // A rescue saves what it can, but must not store an event twice.
     ...(isRescue && { needsEvidence: isId }),
   }
@@ -59,6 +62,7 @@ export async function openStore(
     },
     replaceFiles: async (old) => {
       await store.close()
+      refuseDanglingLinks(await list(dataDir))
       const stepsFor = old === 'keep' ? giveUpStore : discardStore
       await execute(dataDir, stepsFor(await readdir(dataDir)))
       current = await openLevel(directory, options)
@@ -79,8 +83,8 @@ async function openExisting(
   if (await hasLostEdits(directory)) {
     throw new StoreDamagedError(`the MANIFEST in ${directory} has lost its end`)
   }
-  await countStart(directory, nowMs, () => checkTables(directory))
-  return openLevel(directory, options)
+  const beforeOpen = () => countStart(directory, nowMs, () => checkTables(directory))
+  return openLevel(directory, { ...options, beforeOpen })
 }
 
 function unreadable(error: unknown): OpenedLevel {

@@ -6,9 +6,8 @@
 import { join } from 'node:path'
 import { parseSegmentName } from '../../raft/log/segment.ts'
 import { dropSuperseded, giveUpStore } from './copies.ts'
-import { allowsRestore, ENTRY, IN_STORE } from './entries.ts'
-import type { Found } from './look.ts'
-import { RemovedError } from './removed-error.ts'
+import { ENTRY, IN_STORE } from './entries.ts'
+import type { Found, Listing } from './look.ts'
 import { copyForRescue } from './rescue-copy.ts'
 import { type Plan, type Purpose, removalOf, type Serve, type Step } from './steps.ts'
 
@@ -22,7 +21,7 @@ const RULES: Record<Purpose['type'], readonly ((found: Found) => Step[])[]> = {
 }
 
 export function plan(found: Found, purpose: Purpose): Plan {
-  if (found.names.includes(ENTRY.removed)) throw new RemovedError(found.path)
+  refuseDanglingLinks(found)
   for (const rule of RULES[purpose.type]) {
     const steps = rule(found)
     if (steps.length > 0) return { steps, next: purpose }
@@ -37,6 +36,16 @@ export function plan(found: Found, purpose: Purpose): Plan {
     case 'fillCopy':
       return { steps: purpose.job === null ? markIfEmpty(found) : [['run', purpose.job]] }
   }
+}
+
+/** The data may be whole on a volume that is not mounted, so they are not lost. The cause gives the exit code. */
+export function refuseDanglingLinks({ path, danglingLinks }: Listing): void {
+  const link = danglingLinks.find(({ name }) => name === log || name === store)
+  if (link === undefined) return
+  throw new Error(
+    `${join(path, link.name)} is a link that leads nowhere. Mount its volume, or delete the link if that is lost`,
+    { cause: link.cause },
+  )
 }
 
 /** No purge would reach the events in them. */
@@ -102,11 +111,12 @@ function markIfEmpty(found: Found): Step[] {
   return found.log.length === 0 ? [['write', ENTRY.catchingUp, '']] : []
 }
 
+/** A restore writes only the log and the store, so no other entry is in its way. */
 function restoreIfEmpty({ names, restoreId }: Found, purpose: Serve): Step[] {
   const from = purpose.restoreFrom
   if (from === null) return removalOf(names, restoring)
-  const data = names.filter((name) => !allowsRestore(name))
-  if (data.length > 0 && !names.includes(restoring))
+  const data = [log, store].filter((name) => names.includes(name))
+  if (data.length > 0)
     return [['info', 'RESTORE_FROM is not used: DATA_DIR has data', { found: data.join(', ') }]]
   // The other nodes remember the store id from the first connection on. So it must stay the same.
   const storeId = restoreId || purpose.storeId
@@ -116,9 +126,7 @@ function restoreIfEmpty({ names, restoreId }: Found, purpose: Serve): Step[] {
   const onFailure: Step[] = [
     ['remove', store],
     ['remove', log],
+    purpose.hasPeers ? ['rename', restoring, restoreFailed] : ['remove', restoring],
   ]
-  // Beside other entries, only the mark makes the next start try again.
-  if (data.every((name) => name === restoring))
-    onFailure.push(purpose.hasPeers ? ['rename', restoring, restoreFailed] : ['remove', restoring])
   return [...steps, ['run', { type: 'restore', storeId }, onFailure], ['remove', restoring]]
 }

@@ -1,7 +1,16 @@
 // A database that ends the process at each start: its live tables are checked then. What is given up
 // stays on the disk until a replacement is durable.
 
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { beforeEach, expect, onTestFinished, test } from 'vitest'
@@ -213,3 +222,17 @@ test('a MANIFEST that has lost its end is damage, and the tables that it no long
   expect(await start()).toContain('has lost its end')
   expect(tableWithKeys()).toBe(table)
 })
+
+test.for(['keep', 'discard'])(
+  'a link to a volume that has gone is not replaced: %s',
+  async (old) => {
+    const dataDir = path.dirname(directory)
+    renameSync(directory, path.join(dataDir, 'unmounted'))
+    symlinkSync(path.join(dataDir, 'volume'), directory)
+    const { replaceFiles } = await openStore(dataDir, nowMs)
+
+    await expect(replaceFiles(old)).rejects.toThrow(`${directory} is a link that leads nowhere`)
+
+    expect(folders()).toEqual(['state', 'unmounted'])
+  },
+)

@@ -31,7 +31,8 @@ const COMBINATIONS = Array.from({ length: 2 ** OPTIONAL.length }, (_, bits) => [
 
 function foundWith(names: string[], logId: string) {
   const log = names.includes('log') ? [`0000000001-${logId}.log`] : []
-  return { path: '/data', names, log, store: [], restoreId: OWN, sources: ['state'], tables: [] }
+  const rest = { store: [], restoreId: OWN, sources: ['state'], tables: [], danglingLinks: [] }
+  return { path: '/data', names, log, ...rest }
 }
 
 /** Follows the names through the steps. Returns the entries that are deleted or replaced, by their first names. */
@@ -112,9 +113,9 @@ test('each step is durable before the next, and none follows a failed call', asy
   }
 })
 
-test('a failed restore deletes what it wrote before its mark gives way', async () => {
+test('a failed restore deletes only what it wrote, before its mark gives way', async () => {
   const { calls, files } = notingFiles()
-  const { steps } = plan({ ...foundWith([], OWN), restoreId: '' }, PURPOSES[1])
+  const { steps } = plan({ ...foundWith(KEPT, OWN), restoreId: '' }, PURPOSES[1])
   const run = async ({ type }) => {
     if (type === 'restore') throw new Error('a broken backup')
   }

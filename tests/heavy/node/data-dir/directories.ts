@@ -15,6 +15,9 @@ const BASE = fs.mkdtempSync(path.join(fs.existsSync('/dev/shm') ? '/dev/shm' : t
 process.on('exit', () => fs.rmSync(BASE, { recursive: true, force: true }))
 
 const MARKS = /^(catching-up|removed|restoring|\.restore-failed|\.?notes)$/
+const UNMOUNTED = path.join(BASE, 'unmounted', 'folder')
+/** In the place of a size. */
+const [FOLDER, LINK] = [-1, -2]
 const sample = (...names: string[]) => path.join(BASE, 'samples', ...names)
 const newDirectory = () => fs.mkdtempSync(path.join(BASE, 'runs', 'n1-'))
 const isRelease = (content: string) => ARCHIVES.some(({ release }) => release === content)
@@ -73,20 +76,26 @@ export function build(state: string) {
         return [name, value ? path.join(directory, value) : sample('backup')]
       }),
     )
-  const hasEvents = ({ name, content }) =>
-    !MARKS.test(name) && !FOREIGN.test(name) && !/half|empty|restored/.test(content)
+  const topOf = ({ name }) => name.split('/')[0]
+  const isForeign = (part) => FOREIGN.test(topOf(part)) || part.content === 'unmounted'
+  const hasEvents = (part) =>
+    !MARKS.test(part.name) && !isForeign(part) && !/half|empty|restored/.test(part.content)
   const release = parts.find(({ content }) => isRelease(content))?.content
   return {
     ...{ dataDir, envFor },
     isRelease: release !== undefined,
     events: release ? expectedOf(release).events : EVENTS,
     copies: parts.filter(hasEvents).map(({ name }) => name),
-    foreign: parts.map(({ name }) => name).filter((name) => FOREIGN.test(name)),
+    foreign: parts.filter(isForeign).map(topOf),
   }
 }
 
 function put(dataDir: string, name: string, content: string): void {
   const target = path.join(dataDir, name)
+  if (content === 'unmounted') {
+    fs.symlinkSync(UNMOUNTED, target)
+    return
+  }
   if (MARKS.test(name)) {
     const store = /-(\w+)\.log/.exec(fs.readdirSync(sample('restored', 'log'))[0])[1]
     const hasText = /restor|notes/.test(name) && content !== 'empty'
@@ -110,9 +119,9 @@ export function filesIn(directory: string, within = ''): Record<string, number> 
   const files = {}
   for (const name of fs.readdirSync(path.join(directory, within)).sort()) {
     const file = path.join(within, name)
-    const stat = fs.statSync(path.join(directory, file), { throwIfNoEntry: false })
+    const stat = fs.lstatSync(path.join(directory, file), { throwIfNoEntry: false })
     if (name === '.lock' || stat === undefined) continue
-    files[file] = stat.isDirectory() ? -1 : stat.size
+    files[file] = stat.isDirectory() ? FOLDER : stat.isSymbolicLink() ? LINK : stat.size
     if (stat.isDirectory()) Object.assign(files, filesIn(directory, file))
   }
   return files
@@ -125,7 +134,8 @@ export function copyOf(directory: string): string {
     const files = filesIn(directory)
     try {
       for (const [file, size] of Object.entries(files)) {
-        if (size === -1) fs.mkdirSync(path.join(copy, file))
+        if (size === FOLDER) fs.mkdirSync(path.join(copy, file))
+        else if (size === LINK) fs.symlinkSync(UNMOUNTED, path.join(copy, file))
         else fs.copyFileSync(path.join(directory, file), path.join(copy, file))
       }
     } catch (error) {

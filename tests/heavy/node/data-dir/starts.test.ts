@@ -23,7 +23,11 @@ const MENDED = {
   'restoring log state + RESTORE_FROM': 'serves 30 | `log state`',
   'restoring log=whole': 'serves 30 | `log state*`',
   'restoring state': `${REFUSED} log* state\``,
-  // A failed restore keeps its mark if the next start would not restore without it.
+  // Only a log or a store keeps RESTORE_FROM from being used.
+  'notes + RESTORE_FROM': 'serves 20 | `log* notes state*`',
+  'old/log old/state + RESTORE_FROM': 'serves 20 | `log* old state*`',
+  'notes + RESTORE_FROM=missing': 'exits with 2 | `catching-up* notes`',
+  'first-release/log=first first-release/state=first + RESTORE_FROM': `serves 20 | \`${FIRST} log* state*\``,
   'restoring state=half notes + RESTORE_FROM': 'serves 20 | `log* notes state*`',
   // A node that drops an unfinished restore begins empty, so it is marked as catching up.
   'restoring log=restored state=restored state.damaged': `${REFUSED} log* state* state.damaged\``,
@@ -31,7 +35,10 @@ const MENDED = {
   'state.damaged.superseded-2': `${REFUSED} log* state* state.damaged.superseded-2\``,
   'state.damaged.superseded-2 + RESCUE': 'serves 30 | `state.damaged.superseded-2`',
   'first-release/log=first first-release/state=first': `${REFUSED} ${FIRST} log* state*\``,
-  'first-release/log=first first-release/state=first + RESTORE_FROM': `${REFUSED} ${FIRST} log* state*\``,
+  // A link that leads nowhere ends the start before any step, and its store does not count as lost.
+  'log=unmounted state=unmounted + RESTORE_FROM': 'exits with 70 | `log state`',
+  'log state=unmounted': 'exits with 70 | `log state`',
+  'log=unmounted state': 'exits with 70 | `log state`',
 }
 
 const EXPECTED = RECORD.map((row) => {

@@ -9,6 +9,7 @@
 //   restored   what a restore of the backup writes, which has 20 events
 //   half       an unfinished folder
 //   empty      an empty folder or file
+//   unmounted  a link to a volume that is not mounted
 
 import { ARCHIVES } from '../../../released/releases.ts'
 
@@ -17,7 +18,7 @@ export const EVENTS_OF_BACKUP = 20
 
 /** The node must ignore these. Each state also gets the hidden file `.notes`. */
 export const FOREIGN =
-  /^(\.?notes|lost\+found|state\.bak|log\.bak|state\.damaged\.\d+|state\.damaged\.superseded-1\.bak)$/
+  /^(\.?notes|old|lost\+found|state\.bak|log\.bak|state\.damaged\.\d+|state\.damaged\.superseded-1\.bak)$/
 
 const USUAL = [
   '',
@@ -60,6 +61,8 @@ const RESTORES = [
   '+ RESTORE_FROM=missing',
   'lost+found catching-up .restore-failed + RESTORE_FROM',
   'notes + RESTORE_FROM',
+  'old/log old/state + RESTORE_FROM',
+  'notes + RESTORE_FROM=missing',
   'log state + RESTORE_FROM',
   'state + RESTORE_FROM',
   'state.damaged state.damaged.1 + RESTORE_FROM',
@@ -101,8 +104,17 @@ const UPGRADES = [
   'first-release/log=first first-release/state=first + RESTORE_FROM',
 ]
 
+const LINKS = [
+  'log=unmounted state=unmounted + RESTORE_FROM',
+  'log=whole state=unmounted',
+  'log state=unmounted',
+  'log=unmounted state',
+  'log=unmounted state + RESCUE',
+  'log state state.bak=unmounted',
+]
+
 const RELEASES = ARCHIVES.filter(({ kind }) => kind === 'store').map(
   ({ release }) => `log=${release} state=${release}`,
 )
 
-export const STATES = [USUAL, LOSSES, REPAIRS, RESTORES, RESCUES, UPGRADES, RELEASES].flat()
+export const STATES = [USUAL, LOSSES, REPAIRS, RESTORES, RESCUES, UPGRADES, LINKS, RELEASES].flat()
