@@ -21,7 +21,7 @@ import { MemberNews } from '../front/http/member-news.ts'
 import { createApiServer, SERVER_TIMES } from '../front/http/server.ts'
 import { RequestMeter } from '../front/metrics/request-meter.ts'
 import type { Backend } from '../group/backend.ts'
-import { descriptorsNeeded, PROCESS_DESCRIPTORS, RAISE_OPEN_FILES } from '../util/descriptors.ts'
+import { descriptorsNeeded, lowLimitRemedy, PROCESS_DESCRIPTORS } from '../util/descriptors.ts'
 
 type Around = Pick<Node, 'wallMs' | 'monotonicMs' | 'random'> & {
   readonly log: ConstructorParameters<typeof FileWatch>[0] & Node['log']
@@ -129,7 +129,7 @@ function descriptorsFor({ limits, hooksAddress }: Config, log: Node['log']): Nod
       openFilesMax: limit,
       roomForConnections: room,
       roomForStreams: streamsMax,
-      remedy: `${RAISE_OPEN_FILES}. These settings need ${needed}`,
+      remedy: lowLimitRemedy(needed),
     })
   }
   return PROCESS_DESCRIPTORS

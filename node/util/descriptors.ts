@@ -17,6 +17,12 @@ const PUBLIC_SHARE = 7 / 8
 export const RAISE_OPEN_FILES =
   'Raise the hard limit of open files: `ulimit -n` in a shell, LimitNOFILE in systemd, or `--ulimit nofile` in Docker'
 
+/** Below it, the reserve of half the limit is too small for the node's own files and threads. */
+const WORKING_LIMIT_MIN = 128
+
+export const lowLimitRemedy = (needed: number): string =>
+  `${RAISE_OPEN_FILES}. These settings need ${needed}, and below about ${WORKING_LIMIT_MIN} a node cannot work at all`
+
 export class Descriptors {
   /** Infinite where the system does not tell it. */
   readonly limit: number

@@ -2,7 +2,12 @@
 
 import { expect, test } from 'vitest'
 import { OPS_CONNECTIONS_MAX } from '../../../node/front/http/connection-limit.ts'
-import { Descriptors, descriptorsNeeded, TABLES_SHARE } from '../../../node/util/descriptors.ts'
+import {
+  Descriptors,
+  descriptorsNeeded,
+  lowLimitRemedy,
+  TABLES_SHARE,
+} from '../../../node/util/descriptors.ts'
 import { DEFAULT_LIMITS } from '../../../raft/transport/limits.ts'
 
 const DEFAULTS = { connectionsMax: 4_096, subscribersMax: 2_000 }
@@ -28,6 +33,10 @@ test.for([DEFAULTS, { connectionsMax: 600, subscribersMax: 599 }])(
     expect(descriptors.streamsMax).toBeGreaterThanOrEqual(limits.subscribersMax)
   },
 )
+
+test('the warning of a low limit names the least with which a node works', () => {
+  expect(lowLimitRemedy(5_888)).toMatch(/need 5888, and below about 128 a node cannot work/)
+})
 
 test('an unknown limit refuses nothing', () => {
   const descriptors = new Descriptors(Infinity)
