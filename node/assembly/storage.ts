@@ -56,6 +56,7 @@ export async function openStorage(assembly: Assembly, links: Links): Promise<Sto
     isRescue: config.isRescue,
     onWriteFailure: around.onFatal,
     writeBufferBytes,
+    log,
   })
   return {
     ...prepared,

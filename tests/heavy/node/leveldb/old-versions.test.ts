@@ -1,10 +1,11 @@
 // google/leveldb#320 on the real LevelDB: a compaction ends a table between two versions of a key, and
 // the next one takes only the table with the newer version.
 
-import { readFileSync, statSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { Level } from 'level'
 import { describe, expect, onTestFinished, vi } from 'vitest'
+import { openStore } from '../../../../node/data-dir/open-store.ts'
 import { withChecksum, withoutChecksum } from '../../../../node/leveldb/checksums.ts'
 import type { NativeLevel } from '../../../../node/leveldb/gated-level.ts'
 import { versionIn } from '../../../../node/leveldb/manifest.ts'
@@ -104,6 +105,37 @@ test('a store is searched for misplaced keys only after an older release', async
   await (await openUngated(directory)).close()
 
   expect([...searched, await isSearched()]).toEqual([true, false, true])
+})
+
+test('a search logs its progress, and the start counts only after it', async ({ directory }) => {
+  const state = path.join(directory, 'state')
+  const isCounted = () => existsSync(path.join(state, 'starts.json'))
+  const linesOfStart = async (): Promise<unknown[]> => {
+    const lines: unknown[] = []
+    const info = (_: string, facts?: object) => lines.push({ ...facts, isCounted: isCounted() })
+    await (await openStore(directory, 0, { log: { info } })).store.close()
+    return lines
+  }
+  await leaveMisplaced(state, NEW, true)
+
+  const lines = await linesOfStart()
+
+  expect([lines[0], lines.at(-1)]).toMatchObject([
+    { percent: 0, isCounted: false },
+    { percent: 100, isCounted: false },
+  ])
+  expect(isCounted()).toBe(true)
+  expect(await linesOfStart()).toEqual([])
+})
+
+test('a store without overlapping tables logs no search', async ({ directory }) => {
+  await create(directory)
+  await (await openUngated(directory)).close()
+  const info = vi.fn()
+
+  await (await openLevel(directory, { log: { info } })).store.close()
+
+  expect(info).not.toHaveBeenCalled()
 })
 
 test('a damaged block neither stops the open nor counts as searched', async ({ directory }) => {
