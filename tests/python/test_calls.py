@@ -429,3 +429,27 @@ def test_a_node_of_release_0_7_is_asked_with_a_session_only_once():
         write(world, "POST /locks/acquire")
 
     assert [each is not None for each in params(world, "session")] == [True, False, False]
+
+
+def test_a_function_that_fails_once_during_a_rotation_ends_no_follower(caplog):
+    tokens, valid = ["old", None, "new"], ["old"]
+
+    def token():
+        if (value := tokens.pop(0) if len(tokens) > 1 else tokens[0]) is None:
+            raise OSError("the vault is busy")
+        return value
+
+    async def send(request):
+        if request.headers["authorization"] == f"Bearer {valid[0]}":
+            return ok({"events": [], "next": "7"})
+        return problem(401, "unauthenticated")
+
+    world = World(ok(), token=token)
+    world.send = send
+    follower = Follower(world.router, "a", {"after": 0})
+    run(follower.next_page())
+    valid[0] = "new"
+
+    run(follower.next_page())
+
+    assert "the vault is busy" in caplog.text

@@ -113,7 +113,7 @@ export class Caller {
   readonly #wire: Wire
   readonly #refusals: Refusals
   #position = 0
-  #history: string = FIRST_HISTORY
+  #history: string | null = null
 
   constructor(roster: Roster, ports: Ports, options: CallerOptions) {
     const { tryMs, token, warn, closing } = options
@@ -139,7 +139,12 @@ export class Caller {
 
   /** The history of the cluster, when a node answered last. */
   get history(): string {
-    return this.identity.name ?? this.#history
+    return this.identity.name ?? this.#history ?? FIRST_HISTORY
+  }
+
+  /** Until a node responds, the client shows the history that the program has saved. */
+  assumeHistory(saved: string): void {
+    if (saved !== '') this.#history ??= saved
   }
 
   saw(position: number): void {

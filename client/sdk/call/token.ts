@@ -18,10 +18,12 @@ export class Token {
   isStandIn = false
   readonly #source: TokenSource | undefined
   readonly #ports: Ports
+  readonly #warn: (text: string) => void
   #asking: Promise<void> | null = null
   #askedMs = Number.NEGATIVE_INFINITY
 
-  constructor(source: TokenSource | undefined, ports: Ports) {
+  constructor(source: TokenSource | undefined, ports: Ports, warn: (text: string) => void) {
+    this.#warn = warn
     this.#source = source
     this.#ports = ports
     this.isDue = typeof source === 'function'
@@ -34,6 +36,9 @@ export class Token {
       await orAborted(this.#askOnce(), signal)
     } catch (error) {
       if (this.value === undefined) throw error
+      if (!this.isStandIn && !signal.aborted) {
+        this.#warn(`sends its earlier token, because ${(error as Error).message}`)
+      }
       this.isDue = false
       this.isStandIn = true
       signal.throwIfAborted()

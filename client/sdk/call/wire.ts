@@ -34,7 +34,7 @@ export class Wire {
     this.#ports = ports
     this.#session = new Session(ports)
     this.#closing = closing
-    this.token = new Token(token, ports)
+    this.token = new Token(token, ports, options.warn)
     this.identity = new Identity({
       ...options,
       ports,

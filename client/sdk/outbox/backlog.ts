@@ -12,6 +12,7 @@ import { type Resends, type Sender, SHARED_EVENTS_MAX } from '../publish/sender.
 
 /** If so many topics wait for a right, the whole backlog waits. */
 const WAITING_TOPICS_MAX = 8
+const ELSEWHERE_PAUSE_MS = 10_000
 
 export interface Source {
   /** It ends when the client is closed. */
@@ -31,6 +32,8 @@ export class Backlog implements Resends {
   readonly #sender: Sender
   readonly #source: Source
   readonly #waitingTopics = new Map<string, Promise<void>>()
+  /** The topics that are named in a warning, until one of their events is stored. */
+  readonly #warned = new Set<string>()
   /** It shrinks after a refusal, so that many wrong events do not each cost a large request. */
   #eventsMax = SHARED_EVENTS_MAX
 
@@ -71,6 +74,7 @@ export class Backlog implements Resends {
   async #send(events: readonly KeptEvent[], span: Span): Promise<void> {
     const { results, failure } = await this.#sender.resend(events, span)
     this.#source.remove(events.slice(0, results.length))
+    if (this.#warned.size > 0) for (const { topic } of results) this.#warned.delete(topic)
     if (failure === null) {
       this.#eventsMax = Math.min(SHARED_EVENTS_MAX, 2 * this.#eventsMax)
       return
@@ -91,12 +95,16 @@ export class Backlog implements Resends {
     }
   }
 
-  async #insist(event: KeptEvent, { code, message }: SekaliError): Promise<void> {
+  async #insist(event: KeptEvent, error: SekaliError): Promise<void> {
     const { topic } = event
-    this.#source.warn(`keeps events of ${topic} in its outbox, because of ${code}: ${message}`)
+    const warning = `keeps events of ${topic} in its outbox, because of ${error.code}: ${error.message}`
+    if (!this.#warned.has(topic)) this.#source.warn(warning)
+    this.#warned.add(topic)
     const span = this.#source.span.child()
     span.outlastsRefusals = true
-    const ended = this.#send([event], span).catch((error) => this.#source.fail(error))
+    // The topic may move to another shard, which only a new map shows.
+    const waiting = isElsewhere(error) ? span.sleep(ELSEWHERE_PAUSE_MS) : this.#send([event], span)
+    const ended = waiting.catch((cause) => this.#source.fail(cause))
     const resume = (): void => {
       this.#waitingTopics.delete(topic)
       this.rewind(0)

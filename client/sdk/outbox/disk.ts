@@ -52,6 +52,7 @@ export const systemDisk: Disk = {
     return unlock && { path, unlock }
   },
   async open(path) {
+    await mkdir(dirname(path), { recursive: true })
     // Without O_APPEND, because Windows does not truncate such a file.
     const handle = await open(path, constants.O_RDWR | constants.O_CREAT, 0o600)
     try {

@@ -135,7 +135,11 @@ export class OutboxFile {
     return this.#inTurn(async () => {
       // From now on, the file may belong to another process.
       this.#isClosed = true
-      await this.#file.close().finally(() => this.#locked.unlock())
+      try {
+        if (this.#failure === null && this.kept.size > 0) await this.#restoreIfGone(true)
+      } finally {
+        await this.#file.close().finally(() => this.#locked.unlock())
+      }
     })
   }
 

@@ -48,7 +48,9 @@ export class Opener {
     this.#isClosed = true
     this.#cancelIdle?.()
     await this.#attempt
-    await this.file?.close()
+    await this.file?.close().catch((error) => {
+      this.#warn(`may have lost the events in its outbox ${this.#name}: ${error.message}`)
+    })
   }
 
   #begin(): void {

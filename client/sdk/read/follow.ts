@@ -82,7 +82,8 @@ export async function* eventsAndHistories(
   const wanted = given.after === null ? { ...given, after: 0 } : given
   const query = checked('follow()', wanted, FOLLOW_OPTIONS)
   const after = query.after === undefined ? null : Number(query.after)
-  const cursor: Cursor = { position: after, returned: after, history: query.history ?? '' }
+  const returned = after ?? (query.since === undefined ? null : 0)
+  const cursor: Cursor = { position: after, returned, history: query.history ?? '' }
   for (;;) {
     try {
       return yield* itemsAfter(cursor, connection, query)

@@ -1,7 +1,6 @@
 // Reads from several shards. If the topic or pattern belongs to one of them, only that one is asked.
 
 import type { StoredEvent } from '../../contract/api/event.ts'
-import { FIRST_HISTORY } from '../../contract/api/headers.ts'
 import { PAGE_LIMIT_MAX } from '../../contract/api/limits.ts'
 import { type EventsPage, eventsPageSchema } from '../../contract/api/read.ts'
 import { type OnForgotten, warnOfLoss } from '../base/forgotten.ts'
@@ -44,6 +43,9 @@ export async function* followShards(
   const histories = numbers.map((shard) =>
     isFromNow ? shards.all[shard]!.client.history : (history.split(',')[shard] ?? ''),
   )
+  for (const [i, shard] of numbers.entries()) {
+    shards.all[shard]!.connection.caller.assumeHistory(histories[i]!)
+  }
   const streams = numbers.map((shard, i) =>
     eventsAndHistories(shards.all[shard]!.connection, {
       ...query,
@@ -55,14 +57,15 @@ export async function* followShards(
   )
   const isUnchecked = (i: number): boolean => {
     const present = shards.all[numbers[i]!]!.client.history
-    // A shard that has not responded yet shows the first history, and must not stop the others.
-    return histories[i] !== '' && histories[i] !== present && present !== FIRST_HISTORY
+    return histories[i] !== '' && histories[i] !== present
   }
   // The program saves each place with the present history, so all its positions must be valid there.
   const isAnyUnchecked = (): boolean => numbers.some((_, i) => isUnchecked(i))
+  const mayTake = (i: number): boolean =>
+    shards.all[0]!.connection.isClosed || isUnchecked(i) || !isAnyUnchecked()
   const held: [shard: number, event: StoredEvent][] = []
   try {
-    for await (const [i, item] of merged(streams, (i) => isUnchecked(i) || !isAnyUnchecked())) {
+    for await (const [i, item] of merged(streams, mayTake)) {
       if (typeof item === 'string') histories[i] = item
       else held.push([numbers[i]!, item])
       while (held.length > 0 && !isAnyUnchecked()) {

@@ -31,7 +31,7 @@ test('a node that is built from another folder finds its native packages, and ha
   run(path.join(ROOT, 'cluster', 'packaging', 'bundle.ts'), directory)
 
   expect(run(path.join(directory, 'main.js'), '--help')).toContain('NODE_ID')
-  for (const file of ['admission/reading-thread.js', 'ingest/read-publish.js'])
+  for (const file of ['front/admission/reading-thread.js', 'front/ingest/read-publish.js'])
     expect(existsSync(path.join(directory, 'node', file))).toBe(true)
 })
 

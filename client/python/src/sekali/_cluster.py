@@ -255,6 +255,7 @@ class Cluster:
         attempts.note_refusal(token)
         await self._failed(call, node, error, 1, attempts.refusals <= 2 * BALANCED_REFUSALS)
         is_known = self._agreed[:2] == (token, error.detail) and now < self._agreed[2]
+        may_change |= error.code == "unauthenticated" and self.settings.token.is_stand_in
         if may_change or call.awaits_token or not (is_known or attempts.is_refusal_agreed):
             return
         if not is_known:

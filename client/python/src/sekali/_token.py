@@ -1,5 +1,6 @@
 """The token of a client. A function is asked before the first request, and after a refusal."""
 
+import logging
 import math
 import os
 import re
@@ -53,6 +54,8 @@ class Token:
         self._due_at = -math.inf
         self._ask = _Ask(-math.inf)
         self._value: str | None = None
+        # True while the value stands in for a token that the function has failed to give.
+        self.is_stand_in = False
         if not callable(source):
             self._value = _checked(os.environ.get("SEKALI_TOKEN", "") if source is None else source)
 
@@ -111,10 +114,15 @@ class Token:
             value = _checked(await runtime.invoke(function))
             if ask is self._ask:
                 self._value, self._due_at = value, math.inf
+                self.is_stand_in = False
         except Exception as cause:
             ask.failure = cause
             if ask is self._ask and self._value is not None:
                 self._due_at = runtime.monotonic() + ASK_AGAIN_SECONDS
+                if not self.is_stand_in:
+                    text = "the client sends its earlier token, because the function has failed: %r"
+                    logging.getLogger("sekali").warning(text, cause)
+                self.is_stand_in = True
         finally:
             ask.end()
 

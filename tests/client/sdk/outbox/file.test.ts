@@ -347,8 +347,20 @@ test('the file is replaced when most of it is done, and loses nothing by it', as
 })
 
 describe('another program', () => {
+  test('deletes it before close(), which makes it anew', async () => {
+    const file = await freshPath()
+    const { outbox, close } = await opened(file)
+    await outbox.add(encoded(1))
+
+    await rm(file)
+    await close()
+
+    expect((await opened(file)).ids).toEqual(['o-1'])
+  })
+
   test.each([
     ['deletes it', (file) => rm(file), ['o-1', 'o-2']],
+    ['deletes its folder', (file) => rm(path.dirname(file), { recursive: true }), ['o-1', 'o-2']],
     ['empties it while it has no events', (file) => writeFile(file, ''), ['o-2']],
   ])('%s: the next write makes it anew', async (_, harm, ids) => {
     const file = await freshPath()

@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import type { HttpAnswer } from '../../../../client/sdk/platform/transport.ts'
 import { Sekali } from '../../../../client/sekali.ts'
-import { A, B, json, World } from '../world.ts'
+import { A, B, hang, json, World } from '../world.ts'
 
 const TIME = '2026-01-01T00:00:00.000Z'
 const stored = (position: number) => ({
@@ -161,4 +161,43 @@ test.each([
 
   expect(await world.drive(events.next().catch((error) => error))).toMatchObject(end)
   expect(clusters[0].afters).toEqual(afters)
+})
+
+test('close() ends a loop whose events wait for the check of another shard', async () => {
+  const { world, clusters, sekali, change } = scene(2)
+  const events = sekali.follow({ after: 0 })
+  clusters[1].send(frame(5))
+  await world.drive(events.next())
+  await change(1, 5)
+  clusters[0].send(frame(1))
+  const next = events.next()
+  await world.turns()
+
+  await world.drive(sekali.close())
+  for (const cluster of clusters) cluster.send(null)
+
+  expect(await world.drive(next)).toMatchObject({ done: true })
+})
+
+test('a shard that is down at the start keeps its saved history', async () => {
+  const { world, clusters, sekali } = scene(2)
+  const { intercept } = world
+  world.intercept = (url, request) => (url === B ? hang(request.signal) : intercept(url, request))
+  clusters[0].send(frame(1))
+
+  const { value } = await world.drive(sekali.follow({ after: '0:0,1:5', history: 'x,r1' }).next())
+
+  expect([value!.place, sekali.history]).toEqual(['0:1,1:5', 'x,r1'])
+})
+
+test('a follower since a time that has returned nothing goes on after a restore', async () => {
+  const { world, clusters, sekali } = scene(1)
+  clusters[0].send(heartbeat(9))
+  const next = sekali.follow({ since: TIME }).next()
+  await world.turns()
+
+  Object.assign(clusters[0], { history: 'y', shared: 5 })
+  clusters[0].send(null, frame(6))
+
+  expect((await world.drive(next)).value).toMatchObject({ position: 6 })
 })
