@@ -270,7 +270,7 @@ export class World {
 }
 
 /** Moves `if_identity` and `session` out of the path, as a node does. */
-function withoutPreconditions(request: HttpRequest): Request {
+export function withoutPreconditions(request: HttpRequest): Request {
   const preconditions: Record<string, string> = {}
   const path = request.path.replaceAll(/[?&](if_identity|session)=([^&]*)/g, (_, name, value) => {
     preconditions[name] = value

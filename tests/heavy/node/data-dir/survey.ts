@@ -18,6 +18,8 @@ The last column names the invariants that the start breaks. [starts.test.ts](sta
 | state | the node | leaves | breaks |
 |---|---|---|---|`
 
+const DELETES_LAST_COPY = 'deletes a last copy'
+
 const [checkout, pattern = ''] = process.argv.slice(2)
 const startNode = await nodeOf(checkout)
 const counts = { states: 0, crashPoints: 0, failedSteps: 0 }
@@ -59,8 +61,7 @@ function brokenInvariants(built, { dataDir, events }): string[] {
 
   const left = entriesIn(dataDir).map(({ was }) => was)
   const hasReplacement = events === built.events && !env.RESCUE
-  if (!hasReplacement && copies.some((name) => !left.includes(name)))
-    broken.push('deletes a last copy')
+  if (!hasReplacement && copies.some((name) => !left.includes(name))) broken.push(DELETES_LAST_COPY)
 
   const isAskedFor = env.RESTORE_FROM && events === EVENTS_OF_BACKUP
   if (copies.length > 0 && events < built.events && !isAskedFor)
@@ -84,7 +85,10 @@ async function rowOf(state: string): Promise<string> {
   counts.failedSteps += steps
   for (let failsAt = 1; failsAt <= steps; failsAt += 1) {
     const failed = await start(built, built.dataDir, { failsAt })
-    broken.push(...brokenInvariants(built, failed))
+    // A step in the background may end a node with a complete store before it serves. So only the next
+    // start shows whether a deleted copy was the last.
+    const isProven = (fault: string) => !failed.exit || fault !== DELETES_LAST_COPY
+    broken.push(...brokenInvariants(built, failed).filter(isProven))
     keep(failed.dataDir)
   }
   for (const directory of [...interrupted.values()].slice(1)) {

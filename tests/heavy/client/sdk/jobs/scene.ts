@@ -3,7 +3,7 @@
 
 import { Sekali } from '../../../../../client/index.ts'
 import { throughApp } from '../../../../client/sdk/work/work-scene.ts'
-import { World } from '../../../../client/sdk/world.ts'
+import { World, withoutPreconditions } from '../../../../client/sdk/world.ts'
 import { reachNewestFormat, startNode } from '../../../../node/harness.ts'
 
 export async function openJobs({ shards = 1, ...ofNode } = {}) {
@@ -26,7 +26,7 @@ export async function openJobs({ shards = 1, ...ofNode } = {}) {
   const request = async (url, sent) => {
     sent.onSend?.()
     const shard = urls.indexOf(url)
-    return network.through(sent, () => throughApp(nodes[shard], sent), shard)
+    return network.through(withoutPreconditions(sent), () => throughApp(nodes[shard], sent), shard)
   }
   const ports = { ...world.ports(() => 0.5), transport: { request, close: () => {} } }
   const client = (options = {}) =>
