@@ -51,4 +51,4 @@ export const IN_STORE = {
 export const superseded = (number: number): string => `${ENTRY.damaged}.superseded-${number}`
 
 export const isGivenUpStore = (name: string): boolean =>
-  name === ENTRY.damaged || name === superseded(Number(/\d+$/.exec(name)))
+  name === ENTRY.damaged || name === superseded(Number(/(?<!\d)\d+$/.exec(name)))

@@ -8,7 +8,7 @@ import { DiskError, type FaultyDisk } from './disk.ts'
 import { type Call, type Entry, idsOf, isRefused, type Process, type Scene } from './ledger.ts'
 import { EPOCH_MS } from './time.ts'
 
-export const OUTBOX = 'outbox'
+const OUTBOX = 'outbox'
 export const ABORTED = new Error('the program has aborted the call')
 /** A process asks for the lock ten times a second, and the disk may be slow. */
 const TAKEOVER_MS_MAX = 500
