@@ -18,6 +18,7 @@ export class Near {
   readonly ready: Promise<void>
   isReady = false
   readonly #connection: Connection
+  hasEnded = false
   readonly #tenure: AbortSignal
   readonly #leaving = new AbortController()
   #mayHaveLease = false
@@ -29,6 +30,10 @@ export class Near {
     this.clientId = clientId
     this.copies = new Copies(connection.ports)
     const end = (): void => this.#leaving.abort()
+    // Each read from memory looks at it, and the getter of a signal is slow.
+    onAbort(this.#leaving.signal, () => {
+      this.hasEnded = true
+    })
     onAbort(this.#leaving.signal, onAbort(this.#tenure, end))
     const first = this.#watch([], 0)
     const done = (): void => {
@@ -40,10 +45,6 @@ export class Near {
   }
 
   /** If so, its copies must not be used, and nor must its client_id. */
-  get hasEnded(): boolean {
-    return this.#leaving.signal.aborted
-  }
-
   /** After this, nobody who writes a value waits for this client. */
   leave(): Promise<void> {
     this.#leaving.abort() // otherwise a repeated call could renew the lease

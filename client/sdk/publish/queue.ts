@@ -63,15 +63,31 @@ export class PublishQueue {
 
   /** Rejects with a PublishError, an OutboxError, or the reason of a signal of the span. */
   send(events: readonly EncodedEvent[], span: Span, terms: Terms): Promise<Published[]> {
-    if (this.#turns === null) return this.#send(events, span, terms)
-    return this.#turns.take(span, (own) => this.#send(events, own, terms))
+    const isDirect = this.#loading === null && this.#shards === null
+    const send = (own: Span): Promise<Published[]> =>
+      isDirect ? this.#sendDirectly(events, own, terms) : this.#send(events, own, terms)
+    return this.#turns === null ? send(span) : this.#turns.take(span, send)
+  }
+
+  /** Without an outbox and shards, a call has nothing to wait for. Most calls come here, so it allocates little. */
+  #sendDirectly(events: readonly EncodedEvent[], span: Span, terms: Terms): Promise<Published[]> {
+    return new Promise<Published[]>((resolve) => {
+      const onEnd = (publish: PendingPublish): void =>
+        resolve(publish.failure === null ? publish.results : this.#failed(publish, terms))
+      this.#senders[0]!.send({ events, span, ifHeld: terms.ifHeld?.token, onEnd })
+    })
+  }
+
+  async #failed({ given, results, failure }: PendingPublish, terms: Terms): Promise<never> {
+    const call = new PublishCall(given.events, given.span, terms)
+    for (const [place, result] of results.entries()) call.results[place] = result
+    call.failed.push({ ...failure!, places: [...given.events.keys()].slice(results.length) })
+    throw call.errorOf(this.#connection.payloads)
   }
 
   async #send(events: readonly EncodedEvent[], span: Span, terms: Terms): Promise<Published[]> {
     const call = new PublishCall(events, span, terms)
-    const places = [...events.keys()]
-    const isDirect = this.#loading === null && this.#shards === null
-    await (isDirect ? this.#sendPart(call, 0, places) : this.#admit(call, places))
+    await this.#admit(call, [...events.keys()])
     if (call.failed.length === 0) return call.results as Published[]
     if (call.isKept) await this.#settleRefusals(call)
     throw call.errorOf(this.#connection.payloads)
@@ -172,7 +188,7 @@ export class PublishQueue {
     call: PublishCall,
     shard: number,
     places: readonly number[],
-    mayMove = false,
+    mayMove: boolean,
   ): Promise<readonly number[]> {
     return new Promise((resolve) => {
       const onEnd = ({ results, failure }: PendingPublish): void => {

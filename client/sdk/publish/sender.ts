@@ -47,7 +47,7 @@ export class Sender {
   resends: Resends | null = null
   readonly #connection: Pick<Connection, 'caller' | 'ports'>
   /** The calls that have not ended, in their order. */
-  readonly #queue = new Set<PendingPublish>()
+  #queue = new Set<PendingPublish>()
   #onTheirWay = 0
   #isResending = false
   #haveResendsStopped = false
@@ -98,6 +98,8 @@ export class Sender {
     this.#isAboutToSend = true
     queueMicrotask(() => {
       this.#isAboutToSend = false
+      // In V8, each former table of a Set leads to the next, so a long-lived one keeps ended calls until a full GC.
+      if (this.#queue.size <= SHARED_EVENTS_MAX) this.#queue = new Set(this.#queue)
       this.#resendIfDue()
       // No call may overtake what the outbox cannot send, so waiting would not help.
       if (this.isOrdered && this.#haveResendsStopped) {
@@ -234,6 +236,9 @@ export class Sender {
         this.#bytesMax = Math.min(this.#bytesMax, (bodyBytes([]) + bytes) / 2)
       else blame(shares, error)
     }
+    // The closures of a request outlive it until a full GC, and would keep all its calls.
+    shares = []
+    events = []
   }
 
   /** A request goes on as long as any of its calls waits. */
