@@ -8,8 +8,10 @@ import { SekaliError } from '../../errors.ts'
 import { isElsewhere, isFaultOfEvent } from '../call/failures.ts'
 import type { Span } from '../call/span.ts'
 import type { KeptEvent } from '../publish/keeper.ts'
-import { type Resends, type Sender, SHARED_EVENTS_MAX } from '../publish/sender.ts'
+import type { Resends, Sender } from '../publish/sender.ts'
 
+/** A part also ends after a MiB (blocks.ts). */
+const PART_EVENTS_MAX = 8_000
 /** If so many topics wait for a right, the whole backlog waits. */
 const WAITING_TOPICS_MAX = 8
 const ELSEWHERE_PAUSE_MS = 10_000
@@ -35,9 +37,12 @@ export class Backlog implements Resends {
   /** The topics that are named in a warning, until one of their events is stored. */
   readonly #warned = new Set<string>()
   /** It shrinks after a refusal, so that many wrong events do not each cost a large request. */
-  #eventsMax = SHARED_EVENTS_MAX
+  #eventsMax: number
+  readonly #partEventsMax: number
 
-  constructor(sender: Sender, source: Source) {
+  constructor(sender: Sender, source: Source, partEventsMax = PART_EVENTS_MAX) {
+    this.#eventsMax = partEventsMax
+    this.#partEventsMax = partEventsMax
     this.#sender = sender
     this.#source = source
     sender.resends = this
@@ -51,7 +56,13 @@ export class Backlog implements Resends {
   async sendNext(below: () => number): Promise<boolean> {
     try {
       const events = await this.#read(below)
-      if (events.length > 0) await this.#send(events, this.#source.span)
+      // Without an order, a large part is sent as two requests at once.
+      const isWhole = this.#sender.isOrdered || events.length <= this.#partEventsMax / 3
+      const middle = isWhole ? events.length : Math.ceil(events.length / 2)
+      const halves = [events.slice(0, middle), events.slice(middle)].filter(
+        (half) => half.length > 0,
+      )
+      await Promise.all(halves.map((half) => this.#send(half, this.#source.span)))
       return true
     } catch (error) {
       this.#source.fail(error)
@@ -76,7 +87,7 @@ export class Backlog implements Resends {
     this.#source.remove(events.slice(0, results.length))
     if (this.#warned.size > 0) for (const { topic } of results) this.#warned.delete(topic)
     if (failure === null) {
-      this.#eventsMax = Math.min(SHARED_EVENTS_MAX, 2 * this.#eventsMax)
+      this.#eventsMax = Math.min(this.#partEventsMax, 2 * this.#eventsMax)
       return
     }
     const { error, index } = failure
@@ -97,6 +108,7 @@ export class Backlog implements Resends {
 
   async #insist(event: KeptEvent, error: SekaliError): Promise<void> {
     const { topic } = event
+    if (this.#waitingTopics.has(topic)) return
     const warning = `keeps events of ${topic} in its outbox, because of ${error.code}: ${error.message}`
     if (!this.#warned.has(topic)) this.#source.warn(warning)
     this.#warned.add(topic)

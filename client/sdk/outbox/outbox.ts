@@ -37,21 +37,26 @@ export class Outbox implements Keeper {
   constructor(options: KeeperOptions) {
     const { connection, routes } = options
     const deadlineMs = Number.POSITIVE_INFINITY
+    const { outbox: settings } = connection.ports as { outbox?: { partEventsMax?: number } }
     this.#options = options
     this.#span = connection.span({ deadlineMs, signal: this.#closing.signal })
     // Like that of a worker, the loop goes on if `onRetry` throws.
     this.#span.outages = connection.caller.outages
     this.#backlogs = routes.senders.map(
       (sender, shard) =>
-        new Backlog(sender, {
-          span: this.#span,
-          read: (from, count) => this.#read(shard, from, count),
-          remove: (events) => void this.remove(events),
-          refuse: (event, error) => this.#refuse(event, error),
-          hasMoved: (event) => this.#hasMoved(event, shard),
-          warn: connection.warn,
-          fail: (error) => this.#fail(error),
-        }),
+        new Backlog(
+          sender,
+          {
+            span: this.#span,
+            read: (from, count) => this.#read(shard, from, count),
+            remove: (events) => void this.remove(events),
+            refuse: (event, error) => this.#refuse(event, error),
+            hasMoved: (event) => this.#hasMoved(event, shard),
+            warn: connection.warn,
+            fail: (error) => this.#fail(error),
+          },
+          settings?.partEventsMax,
+        ),
     )
     this.#opener = new Opener(options.file, connection, (file) => {
       this.#orphans = file.kept.copy()

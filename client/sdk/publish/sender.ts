@@ -22,7 +22,7 @@ import { PendingPublish, type Publish } from './pending-publish.ts'
 /** While the nodes work on one request, the next one can be on its way. */
 const REQUESTS_MAX = 2
 /** Calls share only small requests, so that none of them waits long for the events of others. */
-export const SHARED_EVENTS_MAX = 1_000
+const SHARED_EVENTS_MAX = 1_000
 const SHARED_BYTES_MAX = 1024 * 1024
 /** A node waits 30 s for a body, so on a slow link a longer try does not help, but a smaller request does. */
 const SLOW_LINK = { timeouts: 3, divisor: 8, sharedBytesMin: 32 * 1024 }

@@ -172,7 +172,7 @@ describe('the next start', () => {
     const sekali = start(world)
     await sekali.flush()
 
-    expect(world.published.map((batch) => batch.length)).toEqual([1_000, 1_000, 500])
+    expect(world.published.map((batch) => batch.length)).toEqual([2_500])
     expect(world.published.flat()).toEqual(events(2_500))
     expect(world.stored.size).toBe(2_500)
     await expect.poll(countKept).toBe(0)

@@ -22,6 +22,7 @@ export function planOf(seed: number, { chance, pick }: Dice) {
     sizes: {
       bytesMax: limit(600, 2_000),
       compactBytesMin: pick(50, 400, 2_000),
+      partEventsMax: seed % 4 === 2 ? 4 : 1_000,
       blockBytes: pick(1, 150, 1_000),
     },
     batchEventsMax: limit(1, 3),
