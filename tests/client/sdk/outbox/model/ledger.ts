@@ -30,6 +30,8 @@ export interface Call {
   readonly entries: Entry[]
   /** The code of its error. */
   code?: string
+  /** A request has carried one of its events. */
+  isSent?: boolean
 }
 
 export interface SentEvent {
@@ -75,6 +77,7 @@ export class Ledger {
 
   /** Returns what to call when the request has ended. */
   noteInFlight(process: Process, events: readonly SentEvent[]): () => void {
+    for (const { event_id } of events) this.entryOf(event_id).call.isSent = true
     const old = events.filter(({ event_id }) => this.entryOf(event_id).call.process !== process)
     process.resentCount += old.length
     const isBounded = process.resentCount <= this.#plan.shards * RESENT_AT_ONCE_MAX

@@ -164,7 +164,8 @@ export class Program implements Process {
       )
       this.#checkOutboxError(error)
       // A refused part of a list could not be handed over. The disk's error says nothing of the other parts.
-      const isOfReport = error instanceof DiskError && entries.some(mayBeDropped)
+      const mayHaveParts = call.isSent && this.#stage.plan.shards > 1
+      const isOfReport = error instanceof DiskError && mayHaveParts && entries.some(mayBeDropped)
       if (!isOfReport) tell('notStored')
     }
   }
