@@ -465,6 +465,7 @@ export class Sekali {
 
   /**
    * Resolves when all earlier calls have ended and the outbox is empty.
+   * Rejects if close() leaves events in the outbox.
    *
    * @example
    * ```ts

@@ -28,6 +28,7 @@ export class Opener {
   /** The error of the last attempt. Null if that has met another process. */
   #failure: unknown = null
   #isClosed = false
+  #closed: Promise<void> | null = null
 
   constructor(name: string, connection: Connection, onOpen: (file: OutboxFile) => void) {
     this.#name = name
@@ -39,14 +40,21 @@ export class Opener {
   /** The span ends only the wait for another process. So even a call without time keeps its events. */
   whenOpen<Result>(span: Span, use: (file: OutboxFile) => Promise<Result>): Promise<Result> {
     if (this.file !== null) return use(this.file)
-    if (this.#isClosed) return Promise.reject(this.#failure ?? this.#inUse())
+    if (this.#isClosed && this.#attempt === null) {
+      return Promise.reject(this.#failure ?? this.#inUse())
+    }
     const { promise, resolve, reject } = new Deferred<Result>()
     this.#waiters.add({ span, reject, begin: (file) => void use(file).then(resolve, reject) })
     this.#begin()
     return promise
   }
 
-  async close(): Promise<void> {
+  close(): Promise<void> {
+    this.#closed ??= this.#close()
+    return this.#closed
+  }
+
+  async #close(): Promise<void> {
     this.#isClosed = true
     this.#cancelIdle?.()
     await this.#attempt

@@ -120,7 +120,8 @@ export class Outbox implements Keeper {
 
   async flush(): Promise<void> {
     await this.count()
-    if (this.#orphans.size === 0 || this.#closing.signal.aborted) return
+    if (this.#orphans.size === 0) return
+    if (this.#closing.signal.aborted) throw leftError()
     if (this.#failure !== null) throw this.#failure.error
     this.#drained ??= new Deferred()
     await this.#drained.promise
@@ -129,7 +130,7 @@ export class Outbox implements Keeper {
   /** The next start sends what is left. */
   async close(): Promise<void> {
     this.#closing.abort()
-    this.#drained?.resolve()
+    this.#drained?.reject(leftError())
     await this.#opener.close()
   }
 
@@ -195,6 +196,9 @@ export class Outbox implements Keeper {
     this.#drained?.reject(error)
   }
 }
+
+const leftError = (): Error =>
+  new Error('this client is closed, and events stay in its outbox until the next start')
 
 function keptEventOf({ number, json }: Numbered): KeptEvent {
   const { topic, event_id: eventId } = JSON.parse(json) as { topic: string; event_id: string }

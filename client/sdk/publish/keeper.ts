@@ -50,7 +50,7 @@ export interface Keeper {
   /** For refused events whose call does not learn of it. Resolves when the program or a file has them. */
   report(events: readonly KeptEvent[], error: SekaliError, index: number): Promise<void>
   count(): Promise<number>
-  /** Resolves when all adopted events are gone, or when the client is closed. */
+  /** Resolves when all adopted events are gone. Rejects if the client is closed before that. */
   flush(): Promise<void>
   close(): Promise<void>
 }

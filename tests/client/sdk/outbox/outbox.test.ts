@@ -3,6 +3,7 @@
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { PublishError } from '../../../../client/sdk/base/outcome.ts'
 import { systemDisk } from '../../../../client/sdk/outbox/disk.ts'
@@ -453,6 +454,55 @@ describe('a wrong event for which no call waits', () => {
 
     expect(onRefused).toHaveBeenCalledTimes(1_000)
     expect(world.published.flat().length).toBeLessThan(4_000)
+  })
+})
+
+describe('close()', () => {
+  test('may be called again, and then warns of no loss', async () => {
+    const sekali = start(new World())
+    await sekali.publish(eventNumber(0))
+
+    await Promise.all([sekali.close(), sekali.close()])
+    await sekali.close()
+
+    await sekali.flush()
+    expect(warnings).toEqual([])
+  })
+
+  test('makes flush() fail if events stay in the outbox', async () => {
+    const world = new World()
+    world.script(A, 'refusesConnection')
+    const sekali = start(world)
+    await passTime(world, sekali.publish(eventNumber(0), { deadlineMs: 1 })).catch(() => {})
+    const waiting = expect(sekali.flush()).rejects.toThrow('this client is closed')
+    await sekali.outboxCount()
+
+    await sekali.close()
+
+    await waiting
+    await expect(sekali.flush()).rejects.toThrow('this client is closed')
+    expect(await countKept()).toBe(1)
+  })
+
+  test('while the outbox is being opened does not make flush() blame another process', async () => {
+    const asked = Promise.withResolvers<void>()
+    const allowed = Promise.withResolvers<void>()
+    const lock = async (file) => {
+      asked.resolve()
+      await allowed.promise
+      return systemDisk.lock(file)
+    }
+    const ports = { outbox: { disk: { ...systemDisk, lock } } }
+    const sekali = new World().client({ nodes: A, outbox }, undefined, ports)
+    await asked.promise
+    const closed = sekali.close()
+    await nextTurn()
+
+    const flushed = expect(sekali.flush()).resolves.toBeUndefined()
+    await nextTurn()
+    allowed.resolve()
+
+    await Promise.all([flushed, closed])
   })
 })
 

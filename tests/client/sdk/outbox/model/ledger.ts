@@ -159,8 +159,9 @@ export const mayBeDropped = ({ call, isInForbiddenList }: Entry): boolean =>
 
 /** A write that has failed may have added the event, or may not have removed it with its refused list. */
 function mayReturn(entry: Entry): boolean {
-  const { usesOutbox, code, process } = entry.call
-  return usesOutbox && (code === 'outbox_failed' || (mayBeDropped(entry) && process.hasDiskFailed))
+  const { usesOutbox, code, process, isSent } = entry.call
+  const mayStay = isSent === true && mayBeDropped(entry) && process.hasDiskFailed
+  return usesOutbox && (code === 'outbox_failed' || mayStay)
 }
 
 export const idsOf = (entries: readonly Entry[]): string =>

@@ -104,7 +104,7 @@ export class Program implements Process {
     const owed = new Set(ledger.owed)
     const check = (): void => {
       const left = stillOwed(this.#stage).filter((entry) => owed.has(entry))
-      const isEmpty = left.length === 0 || this.#isClosing
+      const isEmpty = left.length === 0
       ledger.check(isEmpty, 'a kept event is stored or handed over', `flush leaves ${idsOf(left)}`)
     }
     const flushed = this.#sekali.flush().then(check, (error) => {
