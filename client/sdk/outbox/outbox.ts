@@ -121,16 +121,21 @@ export class Outbox implements Keeper {
   async flush(): Promise<void> {
     await this.count()
     if (this.#orphans.size === 0) return
-    if (this.#closing.signal.aborted) throw leftError()
-    if (this.#failure !== null) throw this.#failure.error
-    this.#drained ??= new Deferred()
-    await this.#drained.promise
+    if (!this.#closing.signal.aborted) {
+      if (this.#failure !== null) throw this.#failure.error
+      this.#drained ??= new Deferred()
+      await this.#drained.promise
+    }
+    if (!this.#closing.signal.aborted || this.#orphans.size === 0) return
+    // An uncaught error ends the process, so the file is closed first.
+    await this.#opener.close()
+    throw new Error('this client is closed, and events stay in its outbox until the next start')
   }
 
   /** The next start sends what is left. */
   async close(): Promise<void> {
     this.#closing.abort()
-    this.#drained?.reject(leftError())
+    this.#drained?.resolve()
     await this.#opener.close()
   }
 
@@ -179,7 +184,7 @@ export class Outbox implements Keeper {
   async #refuse(event: KeptEvent, error: SekaliError): Promise<void> {
     const remove = (): void => {
       this.#reports.delete(event.number)
-      void this.remove([event])
+      if (!this.#closing.signal.aborted) void this.remove([event])
     }
     const reported = this.report([event], error, 0).then(remove, (cause) => this.#fail(cause))
     this.#reports.set(event.number, reported)
@@ -196,9 +201,6 @@ export class Outbox implements Keeper {
     this.#drained?.reject(error)
   }
 }
-
-const leftError = (): Error =>
-  new Error('this client is closed, and events stay in its outbox until the next start')
 
 function keptEventOf({ number, json }: Numbered): KeptEvent {
   const { topic, event_id: eventId } = JSON.parse(json) as { topic: string; event_id: string }

@@ -1,5 +1,6 @@
 // A client with an outbox: an event is on disk before it is sent, and stays until a node has said what became of it.
 
+import { existsSync } from 'node:fs'
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -474,12 +475,36 @@ describe('close()', () => {
     world.script(A, 'refusesConnection')
     const sekali = start(world)
     await passTime(world, sekali.publish(eventNumber(0), { deadlineMs: 1 })).catch(() => {})
-    const waiting = expect(sekali.flush()).rejects.toThrow('this client is closed')
-    await sekali.outboxCount()
+    const waiting = sekali.flush()
+    await nextTurn()
+    await rm(outbox)
+
+    void sekali.close()
+
+    await expect(waiting).rejects.toThrow('this client is closed')
+    // The error may end the process, so close() must have restored the file by now.
+    expect(existsSync(outbox)).toBe(true)
+    expect(await countKept()).toBe(1)
+    await expect(sekali.flush()).rejects.toThrow('this client is closed')
+  })
+
+  test('leaves an event for the next start if onRefused takes it too late', async () => {
+    const world = new World()
+    world.script(A, 'refusesConnection')
+    const first = start(world)
+    await passTime(world, first.publish(eventNumber(0), { deadlineMs: 1 })).catch(() => {})
+    await first.close()
+    const refusing = new World()
+    refusing.script(A, () => problem({ code: 'invalid_event', index: 0 }))
+    const taken = Promise.withResolvers<void>()
+    const onRefused = vi.fn(() => taken.promise)
+    const sekali = start(refusing, { onRefused })
+    await passTimeUntil(refusing, () => onRefused.mock.calls.length === 1)
 
     await sekali.close()
+    taken.resolve()
+    await nextTurn()
 
-    await waiting
     await expect(sekali.flush()).rejects.toThrow('this client is closed')
     expect(await countKept()).toBe(1)
   })
