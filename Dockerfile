@@ -46,6 +46,8 @@ USER node
 VOLUME /data
 EXPOSE 8001 9001
 STOPSIGNAL SIGTERM
-HEALTHCHECK --interval=5s --timeout=3s --retries=3 --start-period=10s CMD ["node", "node_modules/sekali/dist/sekali/node/healthcheck.js"]
+# The check has its own, shorter timeout for the node's response. This one includes the start of Node.js, which takes
+# seconds on a busy machine.
+HEALTHCHECK --interval=5s --timeout=30s --retries=3 --start-period=10s CMD ["node", "node_modules/sekali/dist/sekali/node/healthcheck.js"]
 # Why these flags, and the MALLOC_ settings: cluster/node-flags.mjs.
 CMD ["node", "--enable-source-maps", "--disable-warning=ExperimentalWarning", "--v8-pool-size=1", "--initial-heap-size=64", "--heap-growing-percent=70", "--max-semi-space-size=8", "--no-allocation-site-pretenuring", "--expose-gc", "node_modules/sekali/dist/sekali/node/main.js"]

@@ -17,6 +17,7 @@ import {
   ALL_PROFILES,
   ComposeProject,
   docker,
+  healthy,
   missingEngine,
   ROOT,
   SERVICES,
@@ -147,10 +148,7 @@ describe.skipIf(missing !== null)('three containers', () => {
     const client = new NodeClient(url)
     onTestFinished(() => client.close())
 
-    await until('it is healthy', async () => {
-      const health = await docker('inspect', '--format', '{{.State.Health.Status}}', container)
-      return health === 'healthy' || null
-    })
+    await healthy(container)
 
     const answer = await client.publish('{"topic":"orders","event_id":"o-1"}')
     expect(answer).toMatchObject({ status: 200, node: 'n1' })
@@ -158,6 +156,18 @@ describe.skipIf(missing !== null)('three containers', () => {
       expect((await fetch(`${url}/${file}`)).status, file).toBe(200)
     const bytes = Number(await docker('image', 'inspect', '--format', '{{.Size}}', image))
     expect(bytes).toBeLessThan(IMAGE_BYTES_MAX)
+  })
+
+  test('become healthy on a machine so busy that Node.js needs 4 s to start', async ({
+    onTestFinished,
+  }) => {
+    const image = await project.inspect('n1', '{{.Config.Image}}')
+    const stall = 'Atomics.wait(new(Int32Array)(new(SharedArrayBuffer)(4)),0,0,4000)'
+    const slowStart = ['--env', `NODE_OPTIONS=--import=data:text/javascript,${stall}`]
+    const container = await docker('run', '--detach', ...slowStart, image)
+    onTestFinished(async () => void (await docker('rm', '--force', '--volumes', container)))
+
+    await expect(healthy(container)).resolves.toBeUndefined()
   })
 
   test.runIf(IS_FULL)('are published to and judged by the profile `demo`', async () => {

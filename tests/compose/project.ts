@@ -56,6 +56,17 @@ export async function until<Found>(
   }
 }
 
+/** Waits until the engine calls the container healthy. A failure quotes the last health checks. */
+export async function healthy(container: string): Promise<void> {
+  let health = ''
+  await until('a container is healthy', async () => {
+    health = await docker('inspect', '--format', '{{json .State.Health}}', container)
+    return JSON.parse(health).Status === 'healthy' || null
+  }).catch((error: unknown) => {
+    throw new Error(`${container} is not healthy: ${health}`, { cause: error })
+  })
+}
+
 export class ComposeProject {
   readonly name: string
   readonly clients: ReadonlyMap<Service, NodeClient>
@@ -171,10 +182,7 @@ export class ComposeProject {
   }
 
   async healthy(): Promise<void> {
-    await until('all containers are healthy', async () => {
-      const health = SERVICES.map((service) => this.inspect(service, '{{.State.Health.Status}}'))
-      return (await Promise.all(health)).every((status) => status === 'healthy') || null
-    })
+    for (const service of SERVICES) await healthy(await this.container(service))
   }
 
   /** What is left of the project: containers, networks, volumes. */
