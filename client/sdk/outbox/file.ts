@@ -138,7 +138,7 @@ export class OutboxFile {
       // From now on, the file may belong to another process.
       this.#isClosed = true
       try {
-        if (this.#failure === null && this.kept.size > 0) await this.#restoreIfGone(true)
+        if (this.kept.size > 0) await this.#restoreIfGone(true)
       } finally {
         await this.#file.close().finally(() => this.#locked.unlock())
       }
@@ -213,6 +213,8 @@ export class OutboxFile {
   async #restoreIfGone(hasOlder: boolean): Promise<void> {
     const size = await this.#settings.disk.sizeOf(this.#locked.path)
     if (size === this.#file.size) return
+    // A failed write may have left a part of its line.
+    if (size > 0 && this.#failure !== null) return
     if (size > 0) throw new Error('another program has changed it')
     if (!hasOlder) this.#blocks = new Blocks(this.#settings.blockBytes)
     await this.#replace(await this.#copyKept())

@@ -120,16 +120,18 @@ export class Outbox implements Keeper {
 
   async flush(): Promise<void> {
     await this.count()
-    if (this.#orphans.size === 0) return
-    if (!this.#closing.signal.aborted) {
+    if (this.#orphans.size > 0 && !this.#closing.signal.aborted) {
       if (this.#failure !== null) throw this.#failure.error
       this.#drained ??= new Deferred()
       await this.#drained.promise
     }
-    if (!this.#closing.signal.aborted || this.#orphans.size === 0) return
-    // An uncaught error ends the process, so the file is closed first.
-    await this.#opener.close()
-    throw new Error('this client is closed, and events stay in its outbox until the next start')
+    if (this.#orphans.size > 0 && this.#closing.signal.aborted) {
+      // An uncaught error ends the process, so the file is closed first.
+      await this.#opener.close()
+      throw new Error('this client is closed, and events stay in its outbox until the next start')
+    }
+    // The program may exit now, so the removals must be on disk.
+    await this.#file.remove([])
   }
 
   /** The next start sends what is left. */
@@ -192,9 +194,10 @@ export class Outbox implements Keeper {
   }
 
   #fail(error: unknown): void {
-    if (this.#closing.signal.aborted || this.#failure !== null) return
     const { connection } = this.#options
-    if (!connection.isClosed && !connection.isAborted) {
+    // Once the client is closing, close() ends the wait of flush().
+    if (connection.isClosed || this.#failure !== null) return
+    if (!connection.isAborted) {
       connection.warn(`leaves events in its outbox until the next start: ${error}`)
     }
     this.#failure = { error }

@@ -1,7 +1,7 @@
 // A client with an outbox: an event is on disk before it is sent, and stays until a node has said what became of it.
 
-import { existsSync } from 'node:fs'
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { existsSync, readFileSync } from 'node:fs'
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
@@ -486,6 +486,48 @@ describe('close()', () => {
     expect(existsSync(outbox)).toBe(true)
     expect(await countKept()).toBe(1)
     await expect(sekali.flush()).rejects.toThrow('this client is closed')
+  })
+
+  test('is not overtaken by the failure of flush() when a call outlasts its wait', async () => {
+    const world = new World()
+    world.script(A, 'refusesConnection')
+    const sekali = start(world)
+    await passTime(world, sekali.publish(eventNumber(0), { deadlineMs: 1 })).catch(() => {})
+    const ends: string[] = []
+    const flushed = sekali.flush().catch(() => ends.push('flush'))
+    await nextTurn()
+    const call = sekali.get('orders', 'o-1', { deadlineMs: 60_000 }).catch(() => ends.push('call'))
+
+    await passTime(world, Promise.all([sekali.close(), flushed, call]))
+
+    expect(ends).toEqual(['call', 'flush'])
+  })
+
+  test('restores a deleted file although an earlier attempt has failed', async () => {
+    const world = new World()
+    world.script(A, 'refusesConnection')
+    const sekali = start(world)
+    await passTime(world, sekali.publish(eventNumber(0), { deadlineMs: 1 })).catch(() => {})
+    await rm(outbox)
+    await mkdir(`${outbox}.next`)
+    await expect(sekali.publish(eventNumber(1))).rejects.toMatchObject({ code: 'outbox_failed' })
+    await rm(`${outbox}.next`, { recursive: true })
+
+    await sekali.close()
+
+    expect(await countKept()).toBe(1)
+  })
+
+  test('is not needed after flush(), which waits until the removals are written', async () => {
+    const sekali = start(new World())
+    await sekali.publish(eventNumber(0))
+
+    await sekali.flush()
+    const atExit = readFileSync(outbox)
+
+    await sekali.close()
+    await writeFile(outbox, atExit)
+    expect(await countKept()).toBe(0)
   })
 
   test('leaves an event for the next start if onRefused takes it too late', async () => {
