@@ -1,7 +1,7 @@
 # One image for a node and for the commands: Node.js, the package `sekali`, and a few programs of Debian, such as a shell.
 # Without settings, it is a cluster of one node. Plain syntax, so that builders without BuildKit can read it, too.
 
-FROM node:24-bookworm-slim AS build
+FROM node:26-bookworm-slim AS build
 WORKDIR /build
 COPY package.json package-lock.json ./
 COPY client/package.json client/

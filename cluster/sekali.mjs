@@ -1,17 +1,14 @@
 #!/usr/bin/env node
-// `sekali COMMAND …`: finds a Node.js that is new enough, and runs the command.
+// `sekali COMMAND …`: checks the installation, and runs the command.
 //
-// This is plain JavaScript, like setup.mjs, because it must run on the machine's own Node.js,
-// however old that is.
+// This is plain JavaScript, like setup.mjs, so that an old Node.js gets as far as the message that
+// it is too old.
 
-import { spawn } from 'node:child_process'
 import module from 'node:module'
-import { fileURLToPath, pathToFileURL } from 'node:url'
+import { pathToFileURL } from 'node:url'
 import { COMMANDS, helpText } from './commands.mjs'
 import {
   FOLLOWER_FLAGS,
-  NODE_ENVIRONMENT,
-  NODE_FLAGS,
   restartWithNodeFlags,
 } from './node-flags.mjs'
 import { IS_WINDOWS, notOnWindows } from './node-version.mjs'
@@ -37,31 +34,24 @@ if (name === undefined || name === '--help' || name === '-h' || name === 'help')
   process.stderr.write(`${notOnWindows(`sekali ${name}`)}\n`)
   process.exitCode = 2
 } else {
-  const node = await orExplain(() => setUp())
-  const runsNode = name === 'node' && parameters.length === 0
-  if (node === process.execPath) {
-    if (runsNode) restartWithNodeFlags()
-    const follows =
-      name === 'ship'
-        ? !parameters.includes('--once')
-        : name === 'publish' && parameters.includes('--follow')
-    if (follows && !IS_WINDOWS) restartWithNodeFlags(FOLLOWER_FLAGS)
-    // Node.js keeps what it has compiled, so the next command starts in half the time.
-    module.enableCompileCache?.()
-    // The package has JavaScript. With this, errors still name the lines of the TypeScript.
-    process.setSourceMapsEnabled(true)
-    if (name === 'node') {
-      const { endWithStarter } = await load('cluster/commands/common/starter')
-      endWithStarter()
-      await load('node/main')
-    } else {
-      process.argv.splice(2, 1)
-      await load(`cluster/commands/${name}`)
-    }
+  await orExplain(() => setUp())
+  if (name === 'node' && parameters.length === 0) restartWithNodeFlags()
+  const follows =
+    name === 'ship'
+      ? !parameters.includes('--once')
+      : name === 'publish' && parameters.includes('--follow')
+  if (follows && !IS_WINDOWS) restartWithNodeFlags(FOLLOWER_FLAGS)
+  // Node.js keeps what it has compiled, so the next command starts in half the time.
+  module.enableCompileCache()
+  // The package has JavaScript. With this, errors still name the lines of the TypeScript.
+  process.setSourceMapsEnabled(true)
+  if (name === 'node') {
+    const { endWithStarter } = await load('cluster/commands/common/starter')
+    endWithStarter()
+    await load('node/main')
   } else {
-    const flags = runsNode ? NODE_FLAGS : []
-    const command = [...flags, fileURLToPath(import.meta.url), name, ...parameters]
-    handOver(node, command, runsNode ? NODE_ENVIRONMENT : {})
+    process.argv.splice(2, 1)
+    await load(`cluster/commands/${name}`)
   }
 }
 
@@ -81,18 +71,4 @@ function usage() {
   })
   const more = '`sekali help COMMAND` shows its options, and `sekali --version` the version.'
   return `Usage: sekali COMMAND [options]\n\n${rows.join('')}\n${more}\n`
-}
-
-/** Passes signals on to the command, and exits in the same way as the command. */
-function handOver(node, parameters, defaults) {
-  const env = { ...defaults, ...process.env, STARTER_PID: String(process.pid) }
-  const child = spawn(node, parameters, { stdio: 'inherit', env })
-  // The terminal also sends Ctrl-C to the command. So this process must not end before it.
-  process.on('SIGINT', () => {})
-  for (const signal of ['SIGTERM', 'SIGHUP']) process.on(signal, () => child.kill(signal))
-  child.on('exit', (code, signal) => {
-    if (signal === null) process.exit(code)
-    process.removeAllListeners(signal)
-    process.kill(process.pid, signal)
-  })
 }

@@ -1,11 +1,10 @@
-// Makes sure that there is a Node.js that can run our files. In a fresh clone it first installs the
-// dependencies, once.
+// Checks the version of Node.js. In a fresh clone it then installs the dependencies, once.
 //
-// It runs before every command, on whatever Node.js the machine has (18 or later). So it is plain
+// It runs before every command, also on a Node.js that is too old for TypeScript. So it is plain
 // JavaScript and imports nothing that would have to be installed first. It says nothing when there
 // is nothing to do.
 
-import { spawn, spawnSync } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -26,16 +25,11 @@ export function programFile(name) {
 /** An error with a message that says what to do. It is printed without a stack. */
 export class SetupError extends Error {}
 
-/**
- * Installs the dependencies if they are missing. Returns the path of the Node.js that runs our
- * files.
- */
+/** Installs the dependencies if they are missing. */
 export async function setUp(root = ROOT) {
+  checkNode()
   if (!IS_CLONE) {
-    if (!isNewEnough(process.version)) {
-      throw new SetupError(`${TOO_OLD}\nInstall a newer Node.js and try again.`)
-    }
-    if (existsSync(BUILT)) return process.execPath
+    if (existsSync(BUILT)) return
     throw new SetupError(
       'npm has installed sekali without building it, because it ignores install scripts.\n' +
         'Install it once more with --ignore-scripts=false, or install its tarball.',
@@ -44,7 +38,6 @@ export async function setUp(root = ROOT) {
   // npm runs some of our scripts while it installs, and they come here again. They must not
   // install, too.
   if (process.env.SEKALI_SETUP === undefined && !isInstalled(root)) await installOnce(root)
-  return chooseNode(root)
 }
 
 /**
@@ -71,23 +64,9 @@ export function holdsAll(lock, installed) {
   })
 }
 
-export function chooseNode(root) {
-  if (isNewEnough(process.version)) return process.execPath
-  const own = path.join(root, 'node_modules', '.bin', 'node')
-  const ownVersion = existsSync(own) ? versionOf(own) : null
-  if (ownVersion !== null && isNewEnough(ownVersion)) return own
-  throw new SetupError(
-    `${TOO_OLD}\n` +
-      'The npm package `node` should have brought one, but node_modules/.bin/node ' +
-      `${ownVersion === null ? 'is missing or does not run' : `is ${ownVersion}`}.\n` +
-      'If npm is set to ignore install scripts, run: npm rebuild --ignore-scripts=false node\n' +
-      'Or delete node_modules, or install a newer Node.js, and try again.',
-  )
-}
-
-function versionOf(binary) {
-  const result = spawnSync(binary, ['--version'], { encoding: 'utf8' })
-  return result.status === 0 ? result.stdout.trim() : null
+export function checkNode() {
+  if (isNewEnough(process.version)) return
+  throw new SetupError(`${TOO_OLD}\nInstall a newer Node.js and try again.`)
 }
 
 /** @param {string} root */
@@ -129,15 +108,10 @@ async function install(root) {
 }
 
 function run(command, parameters, root) {
-  // npm replaces the programs in node_modules now. So npm itself must not run on the Node.js there.
-  const PATH = (process.env.PATH ?? '')
-    .split(path.delimiter)
-    .filter((folder) => !path.resolve(folder).startsWith(path.join(root, 'node_modules')))
-    .join(path.delimiter)
   return new Promise((resolve, reject) => {
     const child = spawn(command, parameters, {
       cwd: root,
-      env: { ...process.env, PATH, SEKALI_SETUP: '1' },
+      env: { ...process.env, SEKALI_SETUP: '1' },
       stdio: ['ignore', 'ignore', 'inherit'],
     })
     child.on('error', reject)

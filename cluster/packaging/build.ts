@@ -104,7 +104,7 @@ function compile(entries: readonly string[], from: string, target: string): void
     include: [],
     files: entries.map((file) => path.join(ROOT, file)),
   })
-  const tsc = path.join(ROOT, 'node_modules', 'typescript', 'bin', 'tsc')
+  const tsc = path.join(ROOT, 'node_modules', '.bin', 'tsc')
   execFileSync(process.execPath, [tsc, '-p', config], { stdio: 'inherit' })
   rmSync(config)
 }

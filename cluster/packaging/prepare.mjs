@@ -7,7 +7,7 @@
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { chooseNode, orExplain, ROOT } from '../setup.mjs'
+import { checkNode, orExplain, ROOT } from '../setup.mjs'
 
 const EXPORTED = ['client/index', 'cluster/testing']
 /** If npm packs, this variable is the path of the repository. Otherwise it is empty, or `null`. */
@@ -26,8 +26,8 @@ if (isForPnpm) {
   )
   process.exitCode = 1
 } else if (isPacking) {
-  const node = await orExplain(() => chooseNode(ROOT))
-  execFileSync(node, [path.join(ROOT, 'cluster', 'packaging', 'build.ts')], { stdio: 'inherit' })
+  await orExplain(checkNode)
+  execFileSync(process.execPath, [path.join(ROOT, 'cluster', 'packaging', 'build.ts')], { stdio: 'inherit' })
 } else {
   const directory = path.join(ROOT, 'dist', 'sekali')
   rmSync(directory, { recursive: true, force: true })

@@ -1,7 +1,7 @@
 // Runs real programs with their default formats, and writes each line of their output to
 // recorded/ZONE/NAME.txt, after the time at which it came and its stream.
 //
-//   npx node tests/log-samples/record.ts
+//   node tests/log-samples/record.ts
 //
 // It needs root, and Debian's nginx, postgresql, default-jdk-headless and pip, and Go, in the PATH.
 

@@ -2,20 +2,17 @@
 
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { clusterOfFile } from '../fixture.ts'
 import { program as printed } from '../processes/docs/pages.ts'
 import { Project, ROOT, tarball } from './project.ts'
-
-const NODE_VERSIONS = [20, 22, 24, 26]
 
 const project = new Project()
 const cluster = await clusterOfFile({ count: 1 })
 const [url] = cluster.urls
 
 beforeAll(async () => {
-  const runtimes = NODE_VERSIONS.map((version) => `node${version}@npm:node@${version}`)
-  await project.install(tarball('sekali-client'), ...runtimes, 'bun', 'deno', 'esbuild', 'pino')
+  await project.install(tarball('sekali-client'), 'bun', 'deno', 'esbuild', 'pino')
 })
 
 afterAll(() => project.remove())
@@ -39,14 +36,10 @@ const MODULES = {
   'use.cjs': `const { Sekali } = require('sekali-client')\nvoid (async () => {${USE}})()`,
 }
 
-describe.each(Object.entries(MODULES))('%s publishes, follows, locks and works', (file, text) => {
-  beforeAll(() => project.write(file, text))
+test.each(Object.entries(MODULES))('%s publishes, follows, locks and works', async (file, text) => {
+  project.write(file, text)
 
-  test.each(NODE_VERSIONS)('in Node.js %i', async (version) => {
-    const node = project.program(`node${version}`, 'bin/node')
-
-    expect(await use(node, [file])).toBe('accepted accepted duplicate 42\n')
-  })
+  expect(await use(process.execPath, [file])).toBe('accepted accepted duplicate 42\n')
 })
 
 test.each([
@@ -74,8 +67,7 @@ test.each([
   ]
   await project.run(project.program('.bin', 'esbuild'), [file, ...flags])
 
-  for (const node of [project.program('node20', 'bin/node'), process.execPath])
-    expect(await use(node, [`out/${file}`])).toMatch(/ accepted duplicate 42\n$/)
+  expect(await use(process.execPath, [`out/${file}`])).toMatch(/ accepted duplicate 42\n$/)
 })
 
 test('so does Jest in a CommonJS project, with the setting of its page', async () => {
@@ -97,9 +89,7 @@ test('so does Jest in a CommonJS project, with the setting of its page', async (
   expect(output).toContain('accepted accepted duplicate 42')
 })
 
-test.each(NODE_VERSIONS)(
-  'the logger of the manual names the job in Node.js %i',
-  async (version) => {
+test('the logger of the manual names the job', async () => {
     project.write('logger.mjs', printed('docs/guides/workers.md', 'logger.mjs'))
     project.write(
       'logged.mjs',
@@ -112,11 +102,10 @@ test.each(NODE_VERSIONS)(
     await sekali.close()`,
     )
 
-    const line = await use(project.program(`node${version}`, 'bin/node'), ['logged.mjs'])
+    const line = await use(process.execPath, ['logged.mjs'])
 
     expect(JSON.parse(line)).toMatchObject({ job_id: 'i-1', job_group: 'mailer' })
-  },
-)
+})
 
 test('TypeScript takes interfaces as payloads, and names the field of a wrong one', async () => {
   project.write(
@@ -145,7 +134,7 @@ test('TypeScript takes interfaces as payloads, and names the field of a wrong on
     types: [],
   }
   project.write('typed.json', JSON.stringify({ compilerOptions, files: ['typed.ts'] }))
-  const tsc = path.join(ROOT, 'node_modules', 'typescript', 'bin', 'tsc')
+  const tsc = path.join(ROOT, 'node_modules', '.bin', 'tsc')
 
   const { message } = await project
     .run(process.execPath, [tsc, '-p', 'typed.json'])
@@ -174,7 +163,7 @@ test('TypeScript, strict, checks the types of the package and finds a mistake in
   )
   const options = { strict: true, target: 'es2022', module: 'nodenext', noEmit: true, types: [] }
   project.write('tsconfig.json', JSON.stringify({ compilerOptions: options, files: ['use.ts'] }))
-  const tsc = path.join(ROOT, 'node_modules', 'typescript', 'bin', 'tsc')
+  const tsc = path.join(ROOT, 'node_modules', '.bin', 'tsc')
 
   expect(await project.run(process.execPath, [tsc, '-p', '.'])).toBe('')
 })

@@ -1,5 +1,5 @@
 // The package sekali as a user gets it: installed into an empty project, from the tarball and by the URL of the
-// repository, and used there by each Node.js.
+// repository, and used there.
 
 import { execFileSync, spawn } from 'node:child_process'
 import { createHash } from 'node:crypto'
@@ -18,18 +18,9 @@ const KILOBYTES_MAX = 44 * 1024
 
 const project = new Project()
 const sekali = project.program('sekali', 'cluster/sekali.mjs')
-const nodeOf = (version: number) => project.program(`node${version}`, 'bin/node')
+const OLD_NODE = project.program('node24', 'bin/node')
 
-beforeAll(async () => {
-  // The oldest 22 that will do.
-  const runtimes = [
-    'node20@npm:node@20',
-    'node22@npm:node@22.19',
-    'node24@npm:node@24',
-    'node26@npm:node@26',
-  ]
-  await project.install(tarball('sekali'), ...runtimes, 'npm@12')
-})
+beforeAll(() => project.install(tarball('sekali'), 'node24@npm:node@24', 'npm@12'))
 
 afterAll(() => project.remove())
 
@@ -37,7 +28,7 @@ afterAll(() => project.remove())
 function installWithNpm12(into: Project, ...parameters: string[]): Promise<string> {
   const npm = project.program('npm', 'bin/npm-cli.js')
   const flags = ['--prefix', into.directory, '--no-audit', '--no-fund']
-  return into.run(nodeOf(24), [npm, 'install', ...flags, ...parameters])
+  return into.run(process.execPath, [npm, 'install', ...flags, ...parameters])
 }
 
 /** The program that the README shows to somebody who has nothing but this package. */
@@ -107,7 +98,7 @@ describe('alone in a project', () => {
   test('ten lines of code publish an event twice', async () => {
     alone.write('first.mjs', FIRST_PROGRAM)
 
-    expect(await alone.run(nodeOf(24), ['first.mjs'])).toBe('accepted duplicate\n')
+    expect(await alone.run(process.execPath, ['first.mjs'])).toBe('accepted duplicate\n')
   })
 })
 
@@ -119,29 +110,17 @@ test.runIf(IS_FULL)(
     await installWithNpm12(other, tarball('sekali'))
     other.write('first.mjs', FIRST_PROGRAM)
 
-    expect(await other.run(nodeOf(24), ['first.mjs'])).toBe('accepted duplicate\n')
+    expect(await other.run(process.execPath, ['first.mjs'])).toBe('accepted duplicate\n')
   },
 )
 
-test('in Node.js 20, the client works, and all else says which version it needs', async ({
-  newCluster,
-}) => {
-  const cluster = await newCluster({ count: 1 })
-  project.write(
-    'client.mjs',
-    `import { Sekali } from 'sekali'
-    const sekali = new Sekali({ nodes: ${JSON.stringify(cluster.urls)} })
-    console.log((await sekali.publish({ topic: 'orders' })).outcome)
-    for await (const { topic } of sekali.follow({ after: 0 })) { console.log(topic); break }
-    await sekali.close()`,
-  )
+test('in an older Node.js, the commands and startCluster() say which version they need', async () => {
   project.write('first.mjs', FIRST_PROGRAM)
 
-  const TOO_OLD = /sekali needs Node\.js 22\.19 or later, but not 23, and this is v20/
-  expect(await project.run(nodeOf(20), ['client.mjs'])).toBe('accepted\norders\n')
-  await expect(project.run(nodeOf(20), ['first.mjs'])).rejects.toThrow(TOO_OLD)
-  await expect(project.run(nodeOf(20), [sekali, 'start'])).rejects.toThrow(TOO_OLD)
-  await expect(project.run(nodeOf(20), [sekali, 'node'])).rejects.toThrow(TOO_OLD)
+  const TOO_OLD = /sekali needs Node\.js 26 or later, and this is v24/
+  await expect(project.run(OLD_NODE, ['first.mjs'])).rejects.toThrow(TOO_OLD)
+  await expect(project.run(OLD_NODE, [sekali, 'start'])).rejects.toThrow(TOO_OLD)
+  await expect(project.run(OLD_NODE, [sekali, 'node'])).rejects.toThrow(TOO_OLD)
 })
 
 test('TypeScript, strict, finds the types of the client and of the cluster', async () => {
@@ -158,7 +137,7 @@ test('TypeScript, strict, finds the types of the client and of the cluster', asy
   const lib = ['es2024', 'dom', 'esnext.disposable']
   const compilerOptions = { ...options, lib }
   project.write('tsconfig.json', JSON.stringify({ compilerOptions, files: ['use.ts'] }))
-  const tsc = path.join(ROOT, 'node_modules', 'typescript', 'bin', 'tsc')
+  const tsc = path.join(ROOT, 'node_modules', '.bin', 'tsc')
 
   expect(await project.run(process.execPath, [tsc, '-p', '.'])).toBe('')
 })
@@ -189,7 +168,7 @@ async function loadEachPage(url: string): Promise<void> {
 describe.runIf(IS_FULL)('a command finds the others that it starts', () => {
   async function run(command: string): Promise<string> {
     const port = String((await leasePorts()).basePort)
-    return project.run(nodeOf(24), [sekali, ...command.split(' '), '--base-port', port])
+    return project.run(process.execPath, [sekali, ...command.split(' '), '--base-port', port])
   }
 
   test('the soak its shipper', async () => {
@@ -203,7 +182,7 @@ describe.runIf(IS_FULL)('a command finds the others that it starts', () => {
   })
 })
 
-describe.each(volume([22, 26], [22, 24, 26]))('in Node.js %i', (version) => {
+describe('its commands and its test cluster', () => {
   const isReady = (port: string) => () =>
     fetch(`http://127.0.0.1:${port}/readyz`).then(
       ({ ok }) => ok,
@@ -212,14 +191,14 @@ describe.each(volume([22, 26], [22, 24, 26]))('in Node.js %i', (version) => {
 
   test('`sekali start` runs three nodes, which the other commands find', async () => {
     const port = String((await leasePorts()).basePort)
-    const started = spawn(nodeOf(version), [sekali, 'start', '--base-port', port, '--fresh'], {
+    const started = spawn(process.execPath, [sekali, 'start', '--base-port', port, '--fresh'], {
       cwd: project.directory,
       stdio: 'ignore',
     })
     const ended = new Promise((resolve) => started.once('exit', resolve))
     await until('a node is ready', isReady(port))
 
-    const run = (...parameters: string[]) => project.run(nodeOf(version), [sekali, ...parameters])
+    const run = (...parameters: string[]) => project.run(process.execPath, [sekali, ...parameters])
     // So many that a node reads them on a thread, which is a file of its own.
     expect(await run('publish', '--events', '2000', '--duplicate', '0')).toMatch(
       /^accepted +2,000$/m,
@@ -241,9 +220,9 @@ describe.each(volume([22, 26], [22, 24, 26]))('in Node.js %i', (version) => {
       NODE_ID: 'n1',
       PEERS: `n1=http://127.0.0.1:${port + 1_000}`,
       PORT: String(port),
-      DATA_DIR: path.join(project.directory, `node${version}`),
+      DATA_DIR: path.join(project.directory, 'node'),
     }
-    const started = spawn(nodeOf(version), [sekali, 'node'], {
+    const started = spawn(process.execPath, [sekali, 'node'], {
       cwd: project.directory,
       env: { ...process.env, ...env },
       stdio: 'ignore',
@@ -283,6 +262,6 @@ describe.each(volume([22, 26], [22, 24, 26]))('in Node.js %i', (version) => {
       })`,
     )
 
-    expect(await project.run(nodeOf(version), ['--test', 'cluster.test.mjs'])).toMatch(/pass 1/)
+    expect(await project.run(process.execPath, ['--test', 'cluster.test.mjs'])).toMatch(/pass 1/)
   })
 })

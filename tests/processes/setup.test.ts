@@ -33,11 +33,10 @@ test.each([
 })
 
 test.each([
-  ['v22.19.0', true],
-  ['v24.0.1', true],
-  ['v22.18.9', false],
-  ['v23.5.0', false],
-  ['v20.20.2', false],
+  ['v26.0.0', true],
+  ['v100.1.0', true],
+  ['v25.9.0', false],
+  ['v24.21.0', false],
 ])('Node.js %s is new enough: %s', (version, expected) => {
   expect(isNewEnough(version)).toBe(expected)
 })

@@ -12,7 +12,7 @@ from pathlib import Path
 ROOT = Path(__file__).parents[2]
 PACKAGE = ROOT / "client/python"
 PROGRAMS = Path(__file__).parent / "programs"
-NODE = ROOT / "node_modules/.bin/node"
+NODE = "node"
 MANUAL = (PACKAGE / "README.md").read_text()
 PATIENCE_SECONDS = 120
 

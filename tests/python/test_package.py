@@ -34,10 +34,7 @@ def git_url(directory):
     return f"git+{directory.as_uri()}#subdirectory=client/python"
 
 
-# An installation takes half a minute, so at the small volume each interpreter tries one source.
-@pytest.mark.parametrize(
-    "source", volume([wheel if sys.version_info < (3, 11) else git_url], [wheel, git_url])
-)
+@pytest.mark.parametrize("source", [wheel, git_url])
 def test_the_fastapi_example_runs_in_a_new_environment(client, nodes, topic, tmp_path, source):
     venv.create(tmp_path / "venv", symlinks=True)
     installed = tmp_path / "venv/bin/python"

@@ -14,7 +14,6 @@ import sekali
 from actors import COMMANDS, LIBRARIES, Stage
 from support import PATIENCE_SECONDS, real_cluster, until, volume
 
-pytestmark = pytest.mark.skipif(sys.version_info < (3, 11), reason="the actor has a TaskGroup")
 libraries = pytest.mark.parametrize("kind", LIBRARIES)
 all_workers = pytest.mark.parametrize("kind", LIBRARIES + COMMANDS)
 

@@ -138,7 +138,7 @@ function endOfString(text: string, start: number): number {
 
 type Reviver = (key: string, value: unknown) => unknown
 
-/** From Node.js 22 on, a program can publish `JSON.rawJSON('9007199254740993')`. */
+/** A program can publish `JSON.rawJSON('9007199254740993')`. Not every browser has it. */
 const { rawJSON } = JSON as { rawJSON?: (text: string) => unknown }
 
 function keepRawNumbers(_: string, value: unknown, context?: { readonly source?: string }) {

@@ -141,8 +141,7 @@ const callbacksOf = new WeakMap<AbortSignal, Callbacks>()
 
 /**
  * Adds one listener to a signal, even if many calls share the signal. Thousands of listeners are
- * slow, and Node.js 20 warns about more than ten. The function that it returns removes the
- * callback.
+ * slow. The function that it returns removes the callback.
  */
 export function onAbort(signal: AbortSignal, callback: () => void): () => void {
   if (signal instanceof PolledSignal) return signal.poll(callback)

@@ -107,7 +107,8 @@ export class HttpTransport implements Transport {
     const { ca } = this.#options
     const { lookup } = this.#lookups
     const connect = { timeout: CONNECT_MS_MAX, lookup, ...(ca !== undefined && { ca }) }
-    const pool = new PoolOfClients(origin, { connect, connections })
+    // With HTTP/2, which a proxy may offer, one stalled connection would hold up all requests.
+    const pool = new PoolOfClients(origin, { connect, connections, allowH2: false })
     this.#pools.push(pool)
     return pool
   }

@@ -25,16 +25,16 @@ export function endWithStarter(): void {
   looking.unref()
 }
 
-/** An older Node.js hands over to the project's own, and waits for it: then npm is one level up. */
+/** STARTER_PID names a program of ours that has spawned this command, and that npm may have started. */
 function starterPids(): number[] {
   const { STARTER_PID, npm_lifecycle_event } = process.env
-  const handedOver = STARTER_PID ? [Number(STARTER_PID)] : []
-  if (npm_lifecycle_event === undefined) return handedOver
-  const [launcher] = handedOver
+  const starters = STARTER_PID ? [Number(STARTER_PID)] : []
+  if (npm_lifecycle_event === undefined) return starters
+  const [launcher] = starters
   const parent = launcher === undefined ? process.ppid : parentOf(launcher)
   // On some systems, the shell is replaced by the command, and npm is the parent.
   const npm = parent !== null && isShellOfNpm(parent) ? parentOf(parent) : parent
-  return npm === null ? handedOver : [...handedOver, npm]
+  return npm === null ? starters : [...starters, npm]
 }
 
 /** Only Linux tells it. */

@@ -11,7 +11,7 @@ const here = (name: string): string => path.join(import.meta.dirname, name)
 const venv = path.resolve('node_modules/.cache/example')
 const python = path.join(venv, 'bin/python')
 if (spawnSync(python, ['-c', 'import sekali']).status !== 0) {
-  console.log('Installing the Python client, which needs Python 3.10 or later with venv.')
+  console.log('Installing the Python client, which needs Python 3.15 or later with venv.')
   execFileSync('python3', ['-m', 'venv', venv], { stdio: 'inherit' })
   execFileSync(python, ['-m', 'pip', 'install', '--quiet', '--editable', 'client/python'], {
     stdio: 'inherit',

@@ -64,18 +64,18 @@ const NPM = `
 
 const NODE_COMMAND = '"$NODE" --input-type=module --eval "$COMMAND"'
 
-// Below an older Node.js, the command is a child of the program that npm has started.
-const OLDER_NODE = `
+// Like the shipper of a soak, the command is a child of the program that npm has started.
+const STARTER = `
   const { spawn } = require('node:child_process')
   const env = { ...process.env, STARTER_PID: process.pid }
   spawn('sh', ['-c', 'exec ' + process.env.NODE_COMMAND], { stdio: 'inherit', env })`
 
 test.skipIf(process.platform !== 'linux').each([
   ['a command', NODE_COMMAND],
-  ['a command below an older Node.js', '"$NODE" --eval "$OLDER_NODE"'],
+  ['a command below another program', '"$NODE" --eval "$STARTER"'],
 ])('%s ends when its npm is killed', async (_, shellCommand) => {
   const env = {
-    ...{ NODE: process.execPath, COMMAND, NODE_COMMAND, OLDER_NODE },
+    ...{ NODE: process.execPath, COMMAND, NODE_COMMAND, STARTER },
     ...{ SHELL_COMMAND: shellCommand, npm_lifecycle_event: 'start', STARTER_PID: '' },
   }
   const { child, told } = await firstLineOf(process.execPath, ['--eval', NPM], env)

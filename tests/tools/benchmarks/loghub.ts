@@ -1,6 +1,6 @@
 // Prints the grouping accuracy of patterns: the share of messages whose group has exactly the messages of their template.
 //
-//   npx node tests/tools/benchmarks/loghub.ts DIR     DIR is a clone of https://github.com/logpai/loghub
+//   node tests/tools/benchmarks/loghub.ts DIR     DIR is a clone of https://github.com/logpai/loghub
 
 import { globSync, readFileSync } from 'node:fs'
 import path from 'node:path'

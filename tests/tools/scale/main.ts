@@ -16,7 +16,7 @@ import { purgeOfDay, startAfterKill } from './upkeep.ts'
 import { WAYS } from './ways.ts'
 
 const SHAPES = { shop, platform }
-const USAGE = `usage: npx node tests/tools/scale/main.ts --data DIR [--lines 32000000] [--victoria-logs PROGRAM]
+const USAGE = `usage: node tests/tools/scale/main.ts --data DIR [--lines 32000000] [--victoria-logs PROGRAM]
   [--shape shop|platform] [--way ${Object.keys(WAYS).join('|')}] [--upkeep]
 DIR is kept. The next run continues where this one ended, also up to more --lines. Only sekali's fill may be interrupted.
 --upkeep ends with a kill -9 and the purge of the oldest day. After that, DIR is of no use for another run.`

@@ -1,6 +1,6 @@
 // Ships 20 files to a new node of each checkout: by `ship`, or by `publish --lines --parse` without that.
 //
-//   npx node tests/tools/scale/shippers.ts CHECKOUT[,CHECKOUT] LINES [follow] [--data DIR]
+//   node tests/tools/scale/shippers.ts CHECKOUT[,CHECKOUT] LINES [follow] [--data DIR]
 //
 // The checkouts take turns of four files, so that a slow minute of the machine slows all. With `follow`, each file
 // grows by five lines a second. DIR is kept, and files in DIR/log are shipped instead of the shop's lines.

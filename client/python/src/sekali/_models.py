@@ -6,17 +6,10 @@ import os
 import time
 from dataclasses import KW_ONLY, dataclass, field, fields
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Any, Generic, Literal
+from typing import Any, Generic, Literal, TypeVar
 
-# The type of a payload. Before Python 3.13, only a type checker knows defaults.
-if TYPE_CHECKING:
-    from typing_extensions import TypeVar
-
-    P = TypeVar("P", default=dict[str, Any])
-else:
-    from typing import TypeVar
-
-    P = TypeVar("P")
+# The type of a payload.
+P = TypeVar("P", default=dict[str, Any])
 
 
 def new_id() -> str:

@@ -93,7 +93,7 @@ class OnThreads(Runtime):
         context = copy_context()
         try:
             return _Task(work, context)
-        except RuntimeError:  # From Python 3.12 on, no thread starts while the program exits.
+        except RuntimeError:  # No thread starts while the program exits.
             run(work)
             return Ended()
 
@@ -150,8 +150,7 @@ class _Call:
 
 class _Channel:
     def __init__(self) -> None:
-        # Before Python 3.13, SimpleQueue.get() waits for ever if its timeout ends within the call.
-        self._items: queue.Queue[Any] = queue.Queue()
+        self._items: queue.SimpleQueue[Any] = queue.SimpleQueue()
 
     def put(self, item: Any) -> None:
         self._items.put(item)

@@ -23,8 +23,7 @@ from ._wire import decode, encode
 Load = Callable[[Any, str], Any]
 
 _FROM_TEXT: dict[type, Callable[[str], object]] = {
-    # Before Python 3.11, it does not know the Z that JavaScript writes.
-    datetime: lambda text: datetime.fromisoformat(text.replace("Z", "+00:00")),
+    datetime: datetime.fromisoformat,
     date: date.fromisoformat,
     UUID: UUID,
     Decimal: Decimal,

@@ -1,7 +1,7 @@
 // Starts the node of a checkout on each state, and prints a table of what it does. Each start is also cut
 // short at each crash point, and has each of its steps fail. Then the node starts again.
 //
-//   npx node tests/heavy/node/data-dir/survey.ts CHECKOUT [PATTERN OF STATES]
+//   node tests/heavy/node/data-dir/survey.ts CHECKOUT [PATTERN OF STATES]
 //
 // at-5d0dbb0.md is the output for a clone at that commit.
 
