@@ -7,10 +7,7 @@
 import module from 'node:module'
 import { pathToFileURL } from 'node:url'
 import { COMMANDS, helpText } from './commands.mjs'
-import {
-  FOLLOWER_FLAGS,
-  restartWithNodeFlags,
-} from './node-flags.mjs'
+import { FOLLOWER_FLAGS, restartWithNodeFlags } from './node-flags.mjs'
 import { IS_WINDOWS, notOnWindows } from './node-version.mjs'
 import { orExplain, programFile, setUp } from './setup.mjs'
 

@@ -156,7 +156,7 @@ export class Rebuild {
     this.#state = { name: 'replaying' }
     await stateMachine.empty()
     await stateMachine.redoFrom(null)
-    for (let next = 1; next <= applied && !this.#replica.isStopped(); ) {
+    for (let next = 1; next <= applied && !this.#replica.isStopped();) {
       const entries = await log.read(next, applied, REDO_BYTES)
       if (entries === 'compacted') throw new Error('the log lost entries while it was read')
       await stateMachine.apply(entries)

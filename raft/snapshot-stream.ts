@@ -95,7 +95,7 @@ export class PieceSender {
   }
 
   #cut({ next, data }: Chunk): void {
-    for (let at = 0; at < data.length; ) {
+    for (let at = 0; at < data.length;) {
       const part = data.subarray(at, at + this.#options.pieceBytesMax)
       at += part.length
       this.#pieces.push({ number: this.#count, next: at === data.length ? next : null, data: part })

@@ -1,7 +1,7 @@
 // Random queries, each with what it means according to docs/guides/search.md: a naive reading of parsed events, which
 // shares neither the parser nor the matching with the product.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { digitsOf } from '../client/contract/digits.ts'
 import { hostOf, LEVELS, levelOf } from '../client/contract/logs/log-record.mjs'
 

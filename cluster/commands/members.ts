@@ -138,7 +138,7 @@ class Members {
     const startMs = performance.now()
     const told = new Set<string>()
     let upgradedMs = startMs
-    for (let before = await this.#cluster(); ; ) {
+    for (let before = await this.#cluster(); ;) {
       try {
         return { before, stored: await this.#store(change, before) }
       } catch (error) {

@@ -27,7 +27,9 @@ if (isForPnpm) {
   process.exitCode = 1
 } else if (isPacking) {
   await orExplain(checkNode)
-  execFileSync(process.execPath, [path.join(ROOT, 'cluster', 'packaging', 'build.ts')], { stdio: 'inherit' })
+  execFileSync(process.execPath, [path.join(ROOT, 'cluster', 'packaging', 'build.ts')], {
+    stdio: 'inherit',
+  })
 } else {
   const directory = path.join(ROOT, 'dist', 'sekali')
   rmSync(directory, { recursive: true, force: true })

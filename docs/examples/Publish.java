@@ -1,4 +1,4 @@
-// Publishes one event, with retries and failover. Run it with Java 17 or later: java Publish.java
+// Publishes one event, with retries and failover. Run it with Java 25 or later: java Publish.java
 
 import java.io.IOException;
 import java.net.URI;

@@ -10,7 +10,7 @@ import logging
 import sys
 import time
 from dataclasses import asdict
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from typing import Any
 
 import psycopg
@@ -35,7 +35,7 @@ def publishing(event: sekali.Event) -> Statement:
     fields = asdict(event)
     if (delay := fields.pop("delay_sec")) is not None:
         span = delay if isinstance(delay, timedelta) else timedelta(seconds=delay)
-        fields["run_at"] = datetime.now(timezone.utc) + span
+        fields["run_at"] = datetime.now(UTC) + span
     text = json.dumps(fields, default=lambda moment: moment.isoformat())
     return "INSERT INTO outbox (event) VALUES (%s)", [text]
 

@@ -1,4 +1,4 @@
-// Publishes one event, with retries and failover. Run it with Go 1.22 or later: go run publish.go
+// Publishes one event, with retries and failover. Run it with Go 1.27 or later: go run publish.go
 
 package main
 

@@ -31,7 +31,7 @@ export function* shopLines(startMs, failureMs) {
     { ms: failureMs, from: 50, to: 2 },
     { ms: failureMs + FAILURE_MS, from: 2, to: 50 },
   ]
-  for (let [ms, order] = [startMs, 0]; ; ) {
+  for (let [ms, order] = [startMs, 0]; ;) {
     const isFailing = reloads.length === 1
     const wave = 1 + 0.2 * Math.sin((ms - startMs) / 420_000)
     ms += Math.round((200 + random(1_400)) / wave)

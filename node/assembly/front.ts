@@ -29,10 +29,7 @@ type Around = Pick<Node, 'wallMs' | 'monotonicMs' | 'random'> & {
 }
 
 type OwnInstruments =
-  | 'version'
-  | 'settingsFileIsCurrent'
-  | 'certificateExpiryMs'
-  | 'clientCaExpiryMs'
+  'version' | 'settingsFileIsCurrent' | 'certificateExpiryMs' | 'clientCaExpiryMs'
 
 interface Behind extends Pick<Node, 'view' | 'meters'> {
   readonly backend: Backend

@@ -11,7 +11,7 @@ const { count, limitMs }: Watched = workerData
 const asleep = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT))
 
 let seen = 0
-for (let looks = 0; looks < LOOKS; ) {
+for (let looks = 0; looks < LOOKS;) {
   Atomics.wait(asleep, 0, 0, limitMs / LOOKS)
   const now = Atomics.load(count, 0)
   const isUnderWay = now % 2 !== 0

@@ -20,7 +20,7 @@ export interface Prepared {
 export async function prepare(dataDir: string, first: Purpose, means: Means): Promise<Prepared> {
   let directory = dataDir
   let hadData = false
-  for (let purpose: Purpose | undefined = first; purpose !== undefined; ) {
+  for (let purpose: Purpose | undefined = first; purpose !== undefined;) {
     if (purpose.type === 'fillCopy') directory = join(dataDir, ENTRY.rescueCopy)
     const found = await look(directory, purpose)
     hadData ||= found.names.some((name) => isGivenUpStore(name) || name === ENTRY.firstRelease)

@@ -99,7 +99,7 @@ export class QuickDuplicates {
   #lookUp({ bytes, count }: EncodedEvents): EntryOutcome | null {
     const { events } = this.#options.backend
     const positions: number[] = []
-    for (const event = new EventCursor(bytes, 0, count); event.next(); ) {
+    for (const event = new EventCursor(bytes, 0, count); event.next();) {
       const position = events.recentOriginal(event)
       if (position === null || position <= events.cuts.ids.highest) return null
       // The original of a CloudEvent can have any topic.

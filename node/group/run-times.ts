@@ -27,7 +27,7 @@ interface Deferred {
 }
 
 export function hasDelay({ bytes, count }: EncodedEvents): boolean {
-  for (const cursor = new EventCursor(bytes, 0, count); cursor.next(); )
+  for (const cursor = new EventCursor(bytes, 0, count); cursor.next();)
     if (bytes[cursor.start + KEY_SPACE_AT]! & IS_DELAY) return true
   return false
 }

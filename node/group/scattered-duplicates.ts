@@ -96,7 +96,7 @@ export class ScatteredDuplicates {
 
   async #lookUp({ bytes, count }: EncodedEvents): Promise<Placed[]> {
     const events: Placed[] = []
-    for (const cursor = new EventCursor(bytes, 0, count); events.length < count; ) {
+    for (const cursor = new EventCursor(bytes, 0, count); events.length < count;) {
       const some: { key: Uint8Array; bytes: Uint8Array }[] = []
       while (some.length < LOOKUPS_AT_ONCE && cursor.next())
         some.push({ key: idKeyOf(cursor), bytes: bytes.subarray(cursor.start, cursor.end) })

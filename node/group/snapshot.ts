@@ -65,7 +65,7 @@ async function* withErasures(
   reader: Reader,
 ) {
   yield* records
-  for (let after = 0; after < count; ) {
+  for (let after = 0; after < count;) {
     const lines = await reader.erasureLines(after, count, CHUNK_BYTES)
     yield chunkOfRecords(offer, lines, 0, Number.POSITIVE_INFINITY).data
     after += lines.length
@@ -80,7 +80,7 @@ async function recordsOf(
 ): Promise<Uint8Array[] | null> {
   const end = position + decodeState(offer.state).records.count
   const chunks: Uint8Array[] = []
-  for (let at = position; at < end; ) {
+  for (let at = position; at < end;) {
     const { next, data } = await replica.readChunk(offer, at)
     if (next === at) return null
     chunks.push(data)

@@ -129,7 +129,7 @@ export class Conversion implements SortedStore {
     const iterator = this.#raw.store.iterator({ gte: afterDone, lte: AFTER_ALL_KEYS })
     let last: Uint8Array | null = null
     try {
-      for (let bytes = 0; bytes < STEP_BYTES; ) {
+      for (let bytes = 0; bytes < STEP_BYTES;) {
         const pairs = await iterator.nextv(VALUES_AT_ONCE)
         if (pairs.length === 0) break
         for (const [key, value] of pairs) {

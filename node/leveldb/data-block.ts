@@ -44,7 +44,7 @@ export function* entriesIn(block: Buffer): Generator<[key: Buffer, value: Buffer
     const entries = block.subarray(bounds[place], bounds[place + 1])
     let key = Buffer.alloc(0)
     try {
-      for (const reader = new Varints(entries, 0); reader.at < entries.length; ) {
+      for (const reader = new Varints(entries, 0); reader.at < entries.length;) {
         const shared = key.subarray(0, reader.next())
         const restBytes = reader.next()
         const valueBytes = reader.next()
@@ -74,7 +74,7 @@ function isInDerivedValue(block: Buffer, at: number): boolean {
   const countAt = block.length - TRAILER_BYTES - 4
   if (at >= countAt - 4 * block.readUInt32LE(countAt)) return false
   let kind = block.subarray(0, 0)
-  for (const reader = new Varints(block, 0); ; ) {
+  for (const reader = new Varints(block, 0); ;) {
     const [shared, rest, valueBytes] = [reader.next(), reader.next(), reader.next()]
     if (shared === 0) kind = block.subarray(reader.at, reader.at + 1)
     const valueAt = reader.at + rest

@@ -21,7 +21,7 @@ export class LogFile {
 
   /** The records since the last call, up to a torn or damaged one. */
   *newRecords(): Generator<Buffer> {
-    for (const block = this.#block; ; ) {
+    for (const block = this.#block; ;) {
       const room = BLOCK_BYTES - (this.#offset % BLOCK_BYTES)
       const bytes = readSync(this.#file, block, 0, room, this.#offset)
       let at = 0

@@ -126,7 +126,7 @@ export async function* batchesOf(
 ): AsyncGenerator<[Uint8Array, Uint8Array][]> {
   const iterator = store.iterator({ highWaterMarkBytes: BATCH.bytes, ...range })
   try {
-    for (let size = BATCH_GROWTH; ; ) {
+    for (let size = BATCH_GROWTH; ;) {
       const pairs = await iterator.nextv(size)
       if (pairs.length === 0) return
       size = nextBatchSize(size, pairs.length)

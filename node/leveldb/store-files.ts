@@ -126,7 +126,7 @@ export function* inLog(path: string): Generator<Version> {
 /** Without a sound index, blocks are also found by their checksums, so some come twice. */
 function* blocksIn(table: Buffer): Generator<Block> {
   const index = indexOf(table)
-  for (let at = 0; !index?.isSound; ) {
+  for (let at = 0; !index?.isSound;) {
     const block = checkedPrefixOf(table.subarray(at))
     if (block === null) break
     yield { block, isSound: true }

@@ -108,7 +108,7 @@ export function isIntact(block: Buffer): boolean {
 /** A binary search. Returns `count` if the condition holds for no place below it. */
 export function firstWhere(count: number, holds: (place: number) => boolean): number {
   let low = 0
-  for (let high = count; low < high; ) {
+  for (let high = count; low < high;) {
     const middle = (low + high) >>> 1
     if (holds(middle)) high = middle
     else low = middle + 1

@@ -147,7 +147,7 @@ export function isImageOf({ state }: Checkpoint, lines: readonly string[]): bool
 /** The next lines that fit, but at least one. */
 export function nextPart(lines: readonly RecordLine[], from: number, bytesMax: number): string[] {
   const part: string[] = []
-  for (let bytes = 0; from + part.length < lines.length; ) {
+  for (let bytes = 0; from + part.length < lines.length;) {
     const line = lines[from + part.length]!.toString()
     bytes += Buffer.byteLength(line)
     if (part.length > 0 && bytes + part.length > bytesMax) break

@@ -72,7 +72,7 @@ function syncingEachWrite(file: fs.FileHandle): LogFile {
 }
 
 export async function writeAll(file: LogFile, bytes: Uint8Array, position: number): Promise<void> {
-  for (let written = 0; written < bytes.length; ) {
+  for (let written = 0; written < bytes.length;) {
     const { bytesWritten } = await file.write(
       bytes,
       written,

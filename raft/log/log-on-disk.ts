@@ -298,7 +298,7 @@ export class LogOnDisk implements LogStorage {
   async #readOnce(from: Index, to: Index, bytesMax: number): Promise<Entry[] | 'compacted'> {
     const entries: Entry[] = []
     let left = bytesMax
-    for (let next = from; next <= to && (left > 0 || entries.length === 0); ) {
+    for (let next = from; next <= to && (left > 0 || entries.length === 0);) {
       if (this.#refusal) throw this.#refusal
       if (next <= this.#entries.beforeFirst.index) return 'compacted'
       const anchor = this.#entries.anchorFor(next)

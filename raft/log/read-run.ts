@@ -67,7 +67,7 @@ function pickEntries(
   const entries: Entry[] = []
   let picked = 0
   let next = from
-  for (let at = 0; next <= to && at + HEADER_BYTES <= bytes.length; ) {
+  for (let at = 0; next <= to && at + HEADER_BYTES <= bytes.length;) {
     const header = readHeader(bytes, at, nameCrc)
     if (header === null) return null
     if (at + recordBytes(header) > bytes.length) break

@@ -145,7 +145,7 @@ class Recovery {
   ): Promise<ClosedSegment[]> {
     const found: ClosedSegment[] = []
     let end = Number.POSITIVE_INFINITY
-    for (let name: SegmentName | undefined = newest; name !== undefined; ) {
+    for (let name: SegmentName | undefined = newest; name !== undefined;) {
       const { entryBefore, predecessor } = await this.#readHead(name)
       found.unshift({ name, entryBefore, end })
       name = names.find(({ number }) => number === predecessor?.number)

@@ -108,9 +108,7 @@ export interface Refusal {
 
 export type DiallerStep = Send | Refusal | { readonly type: 'welcomed' | 'welcomedAsStranger' }
 export type AcceptorStep =
-  | Send
-  | Refusal
-  | { readonly type: 'proven'; readonly identity: PeerIdentity }
+  Send | Refusal | { readonly type: 'proven'; readonly identity: PeerIdentity }
 
 export const ACCEPTOR_BOUNDS: FrameBounds = {
   [FRAME.hello]: HANDSHAKE_BYTES_MAX,

@@ -35,7 +35,7 @@ if (missing !== null) process.stderr.write(`Not tested, no docker compose answer
 async function ordersAt(link: string): Promise<(number | undefined)[]> {
   const { port, search } = new URL(link)
   const orders: (number | undefined)[] = []
-  for (let after: string | null = '0'; after !== null; ) {
+  for (let after: string | null = '0'; after !== null;) {
     const query = `${search}&consistency=linearizable&limit=1000&after=${after}`
     const response = await fetch(`http://127.0.0.1:${port}/events${query}`)
     const { events, next } = eventsPageSchema.parse(await response.json())

@@ -81,7 +81,7 @@ async function runFrom(seed: number): Promise<Note | null> {
 
 console.log(`seed ${first}`)
 let faults = 0
-for (let seed = first; seed <= last && performance.now() < endMs; ) {
+for (let seed = first; seed <= last && performance.now() < endMs;) {
   const note = await runFrom(seed)
   if (note?.fault === undefined) break
   faults += 1

@@ -39,7 +39,7 @@ export function healthy({ trouble, size }: Shard, nodes: readonly Node[]): Node[
 
 export async function eventsAt(node: Node, query = FRESH, from = 0): Promise<StoredEvent[]> {
   const events: StoredEvent[] = []
-  for (let after: unknown = from; after !== null; ) {
+  for (let after: unknown = from; after !== null;) {
     const page = await node.json<EventsPage>(`/events?limit=1000&after=${after}&${query}`)
     events.push(...page.events)
     after = page.next
@@ -219,7 +219,7 @@ async function checkStates(shard: Shard, node: Node): Promise<void> {
       const events = shard.inState(pattern, state)
       const limit = String(Math.min(1_000, 3 + Math.floor(events.length / 3)))
       const real: string[] = []
-      for (let after: string | null = ''; after !== null; ) {
+      for (let after: string | null = ''; after !== null;) {
         const page = await ask({ topic: pattern, state, limit, ...(after && { after }) })
         real.push(...page.messages.map(({ position, replay = '' }) => position + replay))
         after = page.next

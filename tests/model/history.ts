@@ -1,7 +1,7 @@
 // Draws the history of a seed, runs it, and shrinks it if it fails.
 
 import { createHash } from 'node:crypto'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { checkRest, checkStep } from './checks.ts'
 import { Model, Violation } from './model.ts'
 import { BACKUP_STEPS } from './steps/backup.ts'
@@ -129,9 +129,9 @@ export async function runHistory(seed: bigint, setting: Options, shrinkMs = 0): 
   const drawing = {
     seed: createHash('sha256').update(String(seed)).digest().readInt32BE(),
     numRuns: 1,
-    unbiased: true,
+    plugins: [fc.unbiased()],
   }
-  const { shards, size, ...plan } = fc.sample(plans, drawing)[0]!
+  const { shards, size, ...plan } = (await fc.sample(plans, drawing))[0]!
   const chosen = [...plan.themes.flat(), ...plan.others]
   const added = [...plan.memberTheme, ...plan.jobTheme, ...(setting.with ?? [])]
   const names = [
@@ -155,7 +155,7 @@ export async function runHistory(seed: bigint, setting: Options, shrinkMs = 0): 
   let outcome: Outcome | undefined
   let untilMs = Infinity
 
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.commands(commands, { maxCommands: STEPS_MAX, size: 'max' }),
     async (history) => {
       if (performance.now() > untilMs) return true
@@ -184,7 +184,8 @@ export async function runHistory(seed: bigint, setting: Options, shrinkMs = 0): 
       return violation === null
     },
   )
-  await fc.check(property, { ...drawing, endOnFailure: shrinkMs === 0 })
+  // The outcome reports a violation, so the default reporter need not throw.
+  await fc.assert(property, { ...drawing, endOnFailure: shrinkMs === 0, noDefaultPlugins: true })
   return outcome!
 }
 

@@ -90,21 +90,21 @@ test('so does Jest in a CommonJS project, with the setting of its page', async (
 })
 
 test('the logger of the manual names the job', async () => {
-    project.write('logger.mjs', printed('docs/guides/workers.md', 'logger.mjs'))
-    project.write(
-      'logged.mjs',
-      `import { Sekali } from 'sekali-client'
+  project.write('logger.mjs', printed('docs/guides/workers.md', 'logger.mjs'))
+  project.write(
+    'logged.mjs',
+    `import { Sekali } from 'sekali-client'
     import { logger } from './logger.mjs'
     const sekali = new Sekali({ nodes: process.env.SEKALI_NODES })
     const topic = sekali.topic(process.env.TOPIC)
     await topic.publish('i-1', {})
     await new Promise((resolve) => topic.work({ group: 'mailer' }, () => resolve(logger.info('sent'))))
     await sekali.close()`,
-    )
+  )
 
-    const line = await use(process.execPath, ['logged.mjs'])
+  const line = await use(process.execPath, ['logged.mjs'])
 
-    expect(JSON.parse(line)).toMatchObject({ job_id: 'i-1', job_group: 'mailer' })
+  expect(JSON.parse(line)).toMatchObject({ job_id: 'i-1', job_group: 'mailer' })
 })
 
 test('TypeScript takes interfaces as payloads, and names the field of a wrong one', async () => {

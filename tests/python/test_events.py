@@ -1,7 +1,7 @@
 """Publishing and reading at real nodes."""
 
 import asyncio
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from decimal import Decimal
 from enum import Enum
 from subprocess import PIPE
@@ -41,7 +41,7 @@ def test_large_integers_and_odd_text_come_back_unchanged(client, nodes, topic):
 
 
 def test_filters_hold_across_pages(client, topic):
-    days = [datetime(2026, 1, 9 - n, tzinfo=timezone.utc) for n in range(4)]
+    days = [datetime(2026, 1, 9 - n, tzinfo=UTC) for n in range(4)]
     client.publish_many(
         Event(topic, {"n": n, "odd": n % 2 == 1, "t": f"w{n}"}, source=f"s{n}", timestamp=day)
         for n, day in enumerate(days)

@@ -5,7 +5,7 @@ import inspect
 import json
 import socket
 import threading
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta, timezone
 from decimal import Decimal
 
 import anyio
@@ -79,7 +79,7 @@ def test_an_event_and_its_result_wait_for_their_times(call, client, topic):
 
     [message], _ = work(call, topic, lambda _: Event(topic, event_id="b", delay_sec=timedelta(3)))
 
-    assert datetime.now(timezone.utc) >= due
+    assert datetime.now(UTC) >= due
     assert message.run_at == client.get(topic, "a").run_at is not None
     [status] = call(lambda own: own.queue.states(topic, "b"))
     assert status.state == "scheduled"

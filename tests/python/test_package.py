@@ -12,7 +12,7 @@ import venv
 import httpx
 import pytest
 
-from support import MANUAL, PACKAGE, PATIENCE_SECONDS, ROOT, example, python, volume
+from support import MANUAL, PACKAGE, PATIENCE_SECONDS, ROOT, example, python
 
 
 def pip(*arguments):

@@ -8,7 +8,7 @@ import subprocess
 import sys
 import threading
 from dataclasses import dataclass, field
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from decimal import Decimal
 from typing import Literal
 
@@ -18,7 +18,7 @@ import sekali
 
 from support import PACKAGE, PROGRAMS, python
 
-DUE = datetime(2030, 1, 7, tzinfo=timezone.utc)
+DUE = datetime(2030, 1, 7, tzinfo=UTC)
 
 
 class Unit(enum.Enum):
@@ -30,7 +30,7 @@ class Line:
     price: Decimal
     unit: Unit = Unit.PIECE
     size: tuple[int, float] | None = None
-    parts: "dict[str, Line]" = field(default_factory=dict)
+    parts: dict[str, Line] = field(default_factory=dict)
 
 
 @dataclass

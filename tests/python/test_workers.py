@@ -3,7 +3,6 @@
 import os
 import re
 import signal
-import sys
 import time
 from contextlib import ExitStack
 

@@ -375,7 +375,7 @@ export function logContract(
 
     test('any history of writes, restarts and crashes leaves what the model says', async () => {
       await fc.assert(
-        fc.asyncProperty(fc.array(anyStep(), { maxLength: 30 }), async (steps) => {
+        fc.property(fc.array(anyStep(), { maxLength: 30 }), async (steps) => {
           const own = await makeWorld()
           try {
             await new Walk(own).run(steps)

@@ -39,7 +39,7 @@ export async function publishAll(url: string) {
 
 export async function eventsOf(url: string, filters: Record<string, string> = {}) {
   const events = []
-  for (let after: string | null = '0'; after !== null; ) {
+  for (let after: string | null = '0'; after !== null;) {
     const query = new URLSearchParams({ ...filters, after, limit: '1000' })
     const page = await call(`${url}/events?consistency=linearizable&${query}`)
     events.push(...page.events)

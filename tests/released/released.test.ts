@@ -50,7 +50,7 @@ test.concurrent.for(ARCHIVES)(
     if (groups !== undefined) expect(await groupsOf(url)).toEqual(groups.states)
     const format = async () => (await call(`${url}/cluster`)).log_format
     await expect.poll(format, { timeout: 120_000, interval: 500 }).toBe(NEWEST_LOG_FORMAT)
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       isDone = await isAtRest(url)
       expect(await contentOf(url)).toEqual(expected)
       if (!isDone) await sleep(volume(1_000, 0))

@@ -271,7 +271,7 @@ export class Simulation {
   async #readBack(node: SimNode): Promise<NodeReading> {
     const { machine } = node.running!
     const reading = this.ledger.readBack(node.id)
-    for (let after: number | null = 0; after !== null; ) {
+    for (let after: number | null = 0; after !== null;) {
       const request = { type: 'list', topic: null, after, consistency: 'local' } as const
       const page = await readFrom(machine, request, this.clients.forgetting)
       if (page.type !== 'page') throw new Error('a list is answered by a page')

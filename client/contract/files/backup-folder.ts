@@ -254,7 +254,7 @@ export class Catalog {
   }
 
   *#backwards({ position }: Backup, label: Label | null): Generator<EventsFile> {
-    for (let last = position, id = label?.events_id ?? ''; last > 0; ) {
+    for (let last = position, id = label?.events_id ?? ''; last > 0;) {
       const file = this.#events.get(`${last}-${id}`)
       if (file === undefined) {
         throw new BrokenBackupError(`the file events-…-${last}${id && `-${id}…`} is missing`)

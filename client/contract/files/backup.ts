@@ -161,7 +161,7 @@ export interface StoredValue {
 export function* valuesIn(content: Uint8Array): Generator<StoredValue> {
   const view = viewOf(content)
   let last = view.getUint16(0) * 2 ** 32 + view.getUint32(2)
-  for (let at = POSITION_BYTES; at < content.length; ) {
+  for (let at = POSITION_BYTES; at < content.length;) {
     const start = at + 4
     at = start + view.getUint32(at)
     const first = last + 1

@@ -54,9 +54,9 @@ export async function expandedChunk(
 
 function fingerprintsIn(chunk: DataView): number[] {
   const places: number[] = []
-  for (let value = VALUES_AT; value + SIZE_BYTES <= chunk.byteLength; ) {
+  for (let value = VALUES_AT; value + SIZE_BYTES <= chunk.byteLength;) {
     const end = Math.min(chunk.byteLength, value + SIZE_BYTES + chunk.getUint32(value))
-    for (let item = value + SIZE_BYTES + ITEMS_AT; item + SIZE_BYTES <= end; ) {
+    for (let item = value + SIZE_BYTES + ITEMS_AT; item + SIZE_BYTES <= end;) {
       const size = chunk.getUint32(item)
       if (size < SIZE_BYTES || item + size > end) break
       if (size >= FINGERPRINT_AT + FINGERPRINT_BYTES) places.push(item + FINGERPRINT_AT)

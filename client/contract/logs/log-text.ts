@@ -44,7 +44,7 @@ let last: { readonly line: string; readonly pairs: Pair[] | null } = { line: '',
 
 function pairsOf(line: string): Pair[] | null {
   const fields: [string, string][] = []
-  for (PAIR.lastIndex = 0; PAIR.lastIndex < line.length; ) {
+  for (PAIR.lastIndex = 0; PAIR.lastIndex < line.length;) {
     const match = PAIR.exec(line)
     if (match === null) return null
     fields.push([match[1]!, match[3] ?? unquoted(match[2]!)])

@@ -60,7 +60,7 @@ export class Near {
   }
 
   async #keepWatch(drop: readonly object[]): Promise<void> {
-    for (let dropped = drop; ; ) dropped = await this.#watch(dropped, CACHE_WATCH_MS)
+    for (let dropped = drop; ;) dropped = await this.#watch(dropped, CACHE_WATCH_MS)
   }
 
   /** Returns the keys whose copies it has deleted. The next call confirms them to the cluster. */

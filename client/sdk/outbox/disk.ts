@@ -86,7 +86,7 @@ function fileOf(handle: FileHandle, firstSize: number): DiskFile {
     },
     async read(offset, length) {
       const bytes = Buffer.allocUnsafe(length)
-      for (let at = 0; at < length; ) {
+      for (let at = 0; at < length;) {
         const { bytesRead } = await handle.read(bytes, at, length - at, offset + at)
         if (bytesRead === 0) throw new Error('another program has shortened the file')
         at += bytesRead
@@ -94,7 +94,7 @@ function fileOf(handle: FileHandle, firstSize: number): DiskFile {
       return bytes
     },
     async append(bytes) {
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         const { bytesWritten } = await handle.write(bytes, at, bytes.length - at, size)
         at += bytesWritten
         size += bytesWritten

@@ -244,7 +244,7 @@ export class OutboxFile {
     const isKept = (number: number): boolean => this.kept.has(number)
     try {
       await file.append(HEADER)
-      for (let from = 0; Number.isFinite(from); ) {
+      for (let from = 0; Number.isFinite(from);) {
         const part = await this.#blocks.read(this.#file, from, Number.POSITIVE_INFINITY, isKept)
         from = part.next
         if (part.events.length === 0) continue

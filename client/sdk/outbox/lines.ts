@@ -95,7 +95,7 @@ export async function verify(file: DiskFile, name: string): Promise<Verified> {
   }
   const verified = { size: HEADER.length, done: new NumberSet(), highestDone: 0 }
   for await (const { bytes } of windowsOf(file, file.size)) {
-    for (let start = 0; start < bytes.length; ) {
+    for (let start = 0; start < bytes.length;) {
       const line = bytes.subarray(start, bytes.indexOf(NEWLINE, start) + 1)
       if (line.toString('latin1', 0, CHECKSUM_BYTES) !== checksumOf(line)) {
         if (verified.size + line.length === file.size) return verified

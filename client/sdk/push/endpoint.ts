@@ -94,7 +94,7 @@ async function startOf({ body }: Response, clock: Clock): Promise<string> {
   const cancel = (): void => void reader.cancel().catch(() => {})
   const cancelTimer = clock.after(PUSH_BODY_MS_MAX, cancel)
   let text = ''
-  for (let left = PUSH_RESPONSE_BYTES_MAX; left > 0; ) {
+  for (let left = PUSH_RESPONSE_BYTES_MAX; left > 0;) {
     const { value } = await reader.read().catch(() => ({ value: undefined }))
     if (value === undefined) break
     text += decoder.decode(value.subarray(0, left), { stream: true })

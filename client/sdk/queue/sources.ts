@@ -39,7 +39,7 @@ export async function discardSource(
   try {
     for (const pass of state === undefined ? PASSES_OF_SOURCE : [state]) {
       const listing = { ...call, source, pageSize: TAKE_MAX }
-      for (let after: string | null | undefined; after !== null; ) {
+      for (let after: string | null | undefined; after !== null;) {
         const { messages, next } = await group.page(pass, { ...listing, ...(after && { after }) })
         const send = async (positions: readonly number[]): Promise<void> => {
           const steered = await group.discard({ ...call, positions, shard: messages[0]!.shard })

@@ -65,7 +65,7 @@ async function inTurns(
   attempt: (url: string) => Promise<Downloaded>,
 ): Promise<Downloaded | null> {
   let furthest = increment.position
-  for (let place = 0, failed = 0; failed < urls.length; ) {
+  for (let place = 0, failed = 0; failed < urls.length;) {
     const url = urls[place % urls.length]!
     try {
       return await attempt(url)

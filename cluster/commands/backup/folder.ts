@@ -100,7 +100,7 @@ export class BackupFolder {
 function createDurably(directory: string): void {
   const topmost = mkdirSync(directory, { recursive: true, mode: 0o700 })
   if (topmost === undefined) return
-  for (let created = directory; created.length >= topmost.length; ) {
+  for (let created = directory; created.length >= topmost.length;) {
     created = path.dirname(created)
     syncDirectory(created)
   }

@@ -147,7 +147,7 @@ function refusePart(topic: string, home: number | null, own: Shard, asked: numbe
 async function reportsOf(lists: readonly (readonly string[])[], waitMs: number): Promise<Report[]> {
   const complaints = new Complaints(lists.flat(), say)
   const untilMs = performance.now() + waitMs
-  for (let refusals = 0; ; ) {
+  for (let refusals = 0; ;) {
     const results = (await Promise.all(lists.map(askAll))).flat()
     const reports = results.filter((result) => 'shard' in result)
     if (reports.length > 0) return reports.sort((one, other) => other.shard.of - one.shard.of)

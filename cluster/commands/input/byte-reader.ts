@@ -38,7 +38,7 @@ export class ByteReader {
 
   /** Unlike read(), it needs no memory for the bytes. */
   async skip(bytes: number): Promise<void> {
-    for (let left = bytes; left > 0; ) {
+    for (let left = bytes; left > 0;) {
       const chunk = await this.next()
       if (chunk === null) throw new DamagedError(TRUNCATED)
       this.unread(chunk.subarray(left))

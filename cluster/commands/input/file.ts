@@ -82,7 +82,7 @@ export async function* textOf(
 ): AsyncGenerator<Buffer> {
   let head = Buffer.alloc(0)
   let encoding: ReturnType<typeof encodingOf> = null
-  for (let isWhole = false; encoding === null; ) {
+  for (let isWhole = false; encoding === null;) {
     const next = await chunks.next()
     isWhole = next.done === true
     if (!isWhole) head = Buffer.concat([head, next.value as Buffer])

@@ -66,7 +66,7 @@ export async function* csvEvents(
 /** More than CSV_HEAD_BYTES_MAX, unless the file ends before. */
 async function headOf(chunks: AsyncGenerator<Buffer>): Promise<Buffer> {
   const parts: Buffer[] = []
-  for (let length = 0; length <= CSV_HEAD_BYTES_MAX + BYTE_ORDER_MARK.length; ) {
+  for (let length = 0; length <= CSV_HEAD_BYTES_MAX + BYTE_ORDER_MARK.length;) {
     const { done, value } = await chunks.next()
     if (done) break
     parts.push(value)

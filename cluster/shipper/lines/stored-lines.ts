@@ -79,7 +79,7 @@ export class LineStore {
 
   async #hasInParts(ids: readonly string[]): Promise<Positions> {
     const parts: Positions[] = []
-    for (let from = 0; from < ids.length; ) {
+    for (let from = 0; from < ids.length;) {
       const part = ids.slice(from, from + this.#size.linesMax)
       const isLarge = part.length > LOOKUP_IDS_FIRST
       const startMs = performance.now()

@@ -58,7 +58,7 @@ export async function readBack(
 /** Without workers, a message passes through the states in this order, so none is missed. */
 async function readQueued(client: NodeClient, topic: string, ledger: Ledger): Promise<void> {
   for (const state of ['held', 'retrying', 'waiting']) {
-    for (let after: string | null = '0'; after !== null; ) {
+    for (let after: string | null = '0'; after !== null;) {
       const query = new URLSearchParams({ topic, state, after, limit: String(TAKE_MAX) })
       const path = `/queue/messages?${query}`
       const page: MessagesAnswer = await answerOf(client, path, messagesAnswerSchema.parse)
@@ -113,7 +113,7 @@ async function* eventsAt(
     return eventsPageSchema.parse({ events: asked, next })
   }
   const positions = [...wanted].sort((a, b) => a - b)
-  for (let first = 0; first < positions.length; ) {
+  for (let first = 0; first < positions.length;) {
     const after = positions[first]! - 1
     let end = first
     while (
@@ -137,7 +137,7 @@ export async function* eventsOf(
   last: number,
   parse: (body: unknown) => EventsPage,
 ): AsyncGenerator<StoredEvent[]> {
-  for (let after: string | null = '0'; after !== null && Number(after) < last; ) {
+  for (let after: string | null = '0'; after !== null && Number(after) < last;) {
     const page: EventsPage = await pageOf(client, after, parse)
     yield page.events.filter(({ position }) => position <= last)
     after = page.next

@@ -29,10 +29,7 @@ const RECURRING = [
 ] as const
 
 export type Deed =
-  | (typeof RECURRING)[number]
-  | 'events sent again'
-  | 'requests retried'
-  | 'locks lost'
+  (typeof RECURRING)[number] | 'events sent again' | 'requests retried' | 'locks lost'
 
 export class Activity {
   readonly counts: Partial<Record<Deed, number>> = {}

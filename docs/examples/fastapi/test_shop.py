@@ -2,7 +2,7 @@
 
 import time
 import uuid
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 
 import outbox
 import psycopg
@@ -11,7 +11,7 @@ import sekali
 from fastapi.testclient import TestClient
 from shop import app
 
-TOMORROW = (datetime.now(timezone.utc) + timedelta(days=1)).isoformat()
+TOMORROW = (datetime.now(UTC) + timedelta(days=1)).isoformat()
 
 
 @pytest.fixture

@@ -11,7 +11,7 @@ sum that does not hold. Written for Locust 2.12 (`apt-get install python3-locust
 import os
 import random
 import uuid
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 from locust import HttpUser, between, task
 
@@ -41,7 +41,7 @@ class NodeUser(HttpUser):
         event = {
             "topic": random.choice(TOPICS),
             "event_id": str(uuid.uuid4()),
-            "timestamp": datetime.now(timezone.utc).isoformat(),
+            "timestamp": datetime.now(UTC).isoformat(),
             "source": "locust",
             "payload": {"level": "INFO", "message": "an event of a user", "duration_ms": 12.5},
         }

@@ -66,7 +66,7 @@ export class MembersService extends RecordsService<MembersOp, MembersMachine, No
 
   async #quorumWithout(id: string): Promise<Quorum> {
     const { backend, monotonicMs } = this.node
-    for (const endMs = monotonicMs() + VERDICT_MS; ; ) {
+    for (const endMs = monotonicMs() + VERDICT_MS; ;) {
       const quorum = backend.quorum(id)
       const members = backend.members().filter((one) => one.node_id !== id)
       const mayBeStale = members.some(({ health }) => health !== 'healthy' && health !== 'away')

@@ -96,7 +96,7 @@ async function copyLog(
   const last = entries.at(-1)?.index ?? covered
   const start = base.index === 0 ? {} : { checkpoint, base: true }
   await to.append({ ...NOTHING, identity, hardState, ...start })
-  for (let next = base.index === 0 ? 1 : covered + 1; next <= last; ) {
+  for (let next = base.index === 0 ? 1 : covered + 1; next <= last;) {
     const read = await from.read(next, last, SEGMENT_BYTES)
     if (read === 'compacted') throw new Error('the log lost entries while it was read')
     const converted = read.map((entry) => {

@@ -127,7 +127,7 @@ export async function openAsSaved(wanted: Wanted, log: Pick<Log, 'warn'>): Promi
 export function* chunksOfLines({ checkpoint, lines }: SavedState): Generator<Uint8Array> {
   const { count } = decodeState(checkpoint.state).records
   for (const part of [lines.slice(0, count), lines.slice(count)]) {
-    for (let at = 0; at < part.length; ) {
+    for (let at = 0; at < part.length;) {
       const { next, data } = chunkOfRecords(checkpoint, part, at, CHUNK_BYTES_MAX)
       yield data
       at = next

@@ -192,7 +192,7 @@ async function copyLog(
   await fresh.load()
   await fresh.append({ ...nothing, hardState, checkpoint, base: true })
   const last = loaded === null ? 0 : lastIndexIn(loaded)
-  for (let next = checkpoint.index + 1; next <= last; ) {
+  for (let next = checkpoint.index + 1; next <= last;) {
     const entries = await old.read(next, last, PART_BYTES)
     if (entries === 'compacted') throw new Error('the log lost entries while it was read')
     await fresh.append({ ...nothing, entries })

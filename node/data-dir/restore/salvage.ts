@@ -129,7 +129,7 @@ async function groupsIn(position: number, stored: Uint8Array): Promise<EventGrou
       : new Map([[position, stored]])
     return [...values].map(([firstPosition, value]) => {
       // A malformed value must count as a hole here, instead of failing the install.
-      for (const cursor = openCommand(value); cursor.next(); );
+      for (const cursor = openCommand(value); cursor.next(););
       return { firstPosition, cursor: openCommand(value) }
     })
   } catch (error) {

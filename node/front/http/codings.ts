@@ -4,7 +4,7 @@
 import type { Transform } from 'node:stream'
 import zlib from 'node:zlib'
 import { SekaliError } from '../../../client/errors.ts'
-import { isWholeFrame, withWindowFor } from './zstd-frame.ts'
+import { withWindowFor } from './zstd-frame.ts'
 
 export const CODINGS = ['gzip', 'deflate', 'zstd'] as const
 export type Coding = (typeof CODINGS)[number]
@@ -65,7 +65,6 @@ export function checkEnd(bytes: Uint8Array, coding: Coding, consumed: number): v
   if (!Buffer.alloc(rest.length).equals(rest)) {
     throw undecodable(coding, ': other bytes follow its end')
   }
-  if (coding === 'zstd' && !isWholeFrame(bytes)) throw undecodable(coding, ': it is cut off')
 }
 
 export const undecodable = (coding: Coding, cause = ''): SekaliError =>

@@ -46,7 +46,7 @@ export async function withFirstFingerprints(
   // Events are stored in groups of up to a whole batch, so a read for each event would take quadratic time.
   const known = [...new Set(positions)].filter((position) => position !== null)
   known.sort((a, b) => a - b)
-  for (let done = 0; done < known.length; ) {
+  for (let done = 0; done < known.length;) {
     for (const copy of await stored.at(known.slice(done), copyIfRounded)) {
       const sent = sentAt.get(known[done++])!
       if (copy.length === 0) continue

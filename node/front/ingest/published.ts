@@ -44,7 +44,7 @@ export function idAt({ bytes, count }: EncodedEvents, place: number): PublishedI
 
 export async function needRights(caller: Caller, { bytes, count }: EncodedEvents): Promise<void> {
   const topics = new KeyList()
-  for (const event = new EventCursor(bytes, 0, count); event.next(); ) {
+  for (const event = new EventCursor(bytes, 0, count); event.next();) {
     if (event.seen % EVENTS_A_TURN === 0) await nextTurn()
     const index = event.seen - 1
     const known = topics.keys.length
@@ -71,7 +71,7 @@ export async function resultsBody(
 ): Promise<string | Buffer> {
   const parts: Buffer[] = []
   let end = 0
-  for (const event = new EventCursor(bytes, 0, count); event.next(); ) {
+  for (const event = new EventCursor(bytes, 0, count); event.next();) {
     if (end > PART_BYTES) {
       parts.push(Buffer.from(SCRATCH.subarray(0, end)))
       end = 0

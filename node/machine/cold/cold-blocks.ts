@@ -59,7 +59,7 @@ export class ColdBlocks {
   async next(work: ColdWork): Promise<void> {
     const { catalog, blocks } = this.#segments
     catalog.remove({ from: 1, to: blocks.spanOf(work.forgottenTo + 1).from - 1 })
-    for (let bytes = 0, idleTurns = 0; bytes < STEP_BYTES && idleTurns < 2; ) {
+    for (let bytes = 0, idleTurns = 0; bytes < STEP_BYTES && idleTurns < 2;) {
       this.#isTurnOfHoles = !this.#isTurnOfHoles
       const read = await (this.#isTurnOfHoles ? this.#fillHole(work) : this.#advance(work))
       idleTurns = read === null ? idleTurns + 1 : 0
@@ -118,7 +118,7 @@ export class ColdBlocks {
   async #carryOut(task: SegmentTask | null, start: number, coldTo: number): Promise<number> {
     const [packs, { blocks }] = [this.#packs, this.#segments]
     const last = task?.to ?? coldTo
-    for (let from = start, bytes = 0; ; ) {
+    for (let from = start, bytes = 0; ;) {
       const part = await packs.read({ from, last, bytes: STEP_BYTES, blocks })
       const pack = { from: packs.progress.to + 1, to: Math.min(coldTo, part.to) }
       const segment = from === start ? task : 'goes on'

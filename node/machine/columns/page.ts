@@ -94,7 +94,7 @@ export class Page {
 
 function rowsIn(reader: Reader, count: number): Uint16Array {
   const rows = borrow(Uint16Array, count)
-  for (let entry = 0, last = 0; entry < count; ) {
+  for (let entry = 0, last = 0; entry < count;) {
     const first = last + reader.varint()
     const length = reader.varint()
     if (length >= COPIED_ROWS_MIN) rows.set(ALL_ROWS.subarray(first, first + length), entry)

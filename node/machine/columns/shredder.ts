@@ -129,7 +129,7 @@ export class Shredder {
     const { bytes, end } = event
     const object = ++this.#objects
     let at = from
-    for (let previous: Path | null = null; bytes[at] !== CLOSE_BRACE; ) {
+    for (let previous: Path | null = null; bytes[at] !== CLOSE_BRACE;) {
       let path: Path | null = previous === null ? parent.firstChild : previous.nextSibling
       if (path?.isAt(bytes, at)) at += path.key.length
       else {

@@ -85,7 +85,7 @@ export class RowTimes {
     let ms = beforeMs
     let leastMs = Number.POSITIVE_INFINITY
     let greatestMs = Number.NEGATIVE_INFINITY
-    for (let row = from; row < to; ) {
+    for (let row = from; row < to;) {
       const code = reader.varint()
       ms += distanceOf(code)
       // The varints of one byte behind it are summed as small integers, which is several times as fast.

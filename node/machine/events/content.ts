@@ -51,7 +51,7 @@ export async function dropAbove(packs: Packs, position: number): Promise<void> {
     for (const [first, value] of groups) {
       for (const topic of readSetOf([openCommand(value)]).topics)
         batch.del(topicKey(topic.bytes, first))
-      for (const cursor = openCommand(value); cursor.next(); )
+      for (const cursor = openCommand(value); cursor.next();)
         for (const [key] of schedulePairsOf(cursor, first + cursor.seen - 1)) batch.del(key)
       batch.del(entryKey(first))
     }

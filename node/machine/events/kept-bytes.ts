@@ -86,7 +86,7 @@ async function bytesUpTo(
 /** A skip scan: the topic in which a read ends is left to seeks, and the next read begins behind it. */
 async function* indexedTopics(store: SortedStore): AsyncGenerator<IndexedTopic[]> {
   let { gte } = CONTENT_RANGES.topic
-  for (let limit = KEYS_AT_ONCE.min; ; ) {
+  for (let limit = KEYS_AT_ONCE.min; ;) {
     const pairs = await firstOf(store, { gte, lte: CONTENT_RANGES.topic.lte }, limit)
     const topics: IndexedTopic[] = []
     for (const [key, value] of pairs) {

@@ -199,7 +199,7 @@ export class Scrubber {
     const found = await this.#store.getMany([...own.map(({ key }) => key), ...names])
     const tombstones: (readonly [position: number, topic: string])[] = []
     const scheduled: Uint8Array[] = []
-    for (let place = 0; cursor.next(); ) {
+    for (let place = 0; cursor.next();) {
       const position = first + cursor.seen - 1
       for (const [key] of schedulePairsOf(cursor, position)) scheduled.push(key)
       if (own[place]?.position === position) this.#checkId(own[place]!, found[place++], cursor)

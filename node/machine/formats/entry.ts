@@ -127,7 +127,7 @@ export function encodeRaise({ term, format }: Raise): Uint8Array {
 function openRequests(data: Uint8Array): Request[] {
   const requests: Request[] = []
   const text = Buffer.from(data.buffer, data.byteOffset, data.length)
-  for (let at = 1; at < data.length; ) {
+  for (let at = 1; at < data.length;) {
     const opsAt = at + 4
     const opsEnd = opsAt + readUint32(data, at)
     const commandAt = opsEnd + 4

@@ -151,7 +151,7 @@ export class EventGroups {
     const iterator = this.#store.iterator(range)
     try {
       let waiting: number[] = []
-      for (let count = 1; ; ) {
+      for (let count = 1; ;) {
         if (waiting.length === 0) {
           waiting = (await iterator.nextv(count)).map(([key]) => topicPosition(key))
         }

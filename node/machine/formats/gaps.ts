@@ -96,7 +96,7 @@ export function gapsFor(
 ): EventGroup[] {
   const bytes = encodeCommand([], receivedAtMs, new Uint8Array(0)).fill(FORM_OF_STRIPPED, 0, 1)
   const gaps: EventGroup[] = []
-  for (let first = from; first <= to; ) {
+  for (let first = from; first <= to;) {
     const next = Math.min(to + 1, (blockOf(first) + 1) * GAP_EVENTS_MAX)
     const value = gapLike({ bytes }, next - first, first === from ? share : EMPTY_SUM)
     gaps.push({ firstPosition: first, cursor: openCommand(value) })
@@ -124,7 +124,7 @@ async function neighboursOf(
 ): Promise<EventGroup[]> {
   const block = blockOf(first)
   const gaps: EventGroup[] = []
-  for (let before = first - 1; ; ) {
+  for (let before = first - 1; ;) {
     const found = await lastOf(store, { gte: entryKey(0), lte: entryKey(before) })
     const gap = found && gapIn(found)
     if (!gap || blockOf(gap.firstPosition) !== block) break

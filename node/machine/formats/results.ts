@@ -8,8 +8,7 @@ export interface Digests {
 }
 
 export type Answered<Outcome> =
-  | Refusal
-  | { readonly answers: readonly unknown[]; readonly outcome: Outcome | null }
+  Refusal | { readonly answers: readonly unknown[]; readonly outcome: Outcome | null }
 
 export type Applied<Outcome> = Outcome | readonly Answered<Outcome>[]
 

@@ -94,7 +94,7 @@ export function stripped(
 export function withBorrowedTombstones(group: EventCursor): EventCursor {
   if (group.bytes[0] !== FORM_OF_STRIPPED) return group
   const bytes = new Uint8Array(group.bytes)
-  for (const cursor = openCommand(bytes); cursor.next(); )
+  for (const cursor = openCommand(bytes); cursor.next();)
     if (cursor.isStripped) bytes[cursor.start + KEY_SPACE_AT]! |= IS_BORROWED
   return openCommand(bytes)
 }

@@ -52,7 +52,7 @@ function numberIn(key: Uint8Array, from: number, to: number, base: number): numb
 
 export function checkedMembersIn(extents: Uint8Array): Map<number, number> {
   const members = new Map<number, number>()
-  for (let at = 0, position = 0; at < extents.length; ) {
+  for (let at = 0, position = 0; at < extents.length;) {
     const first = extents[at++]!
     const count = extents[at++]!
     let zigzag = extents[at]! & 0x7f

@@ -132,7 +132,7 @@ function stemEndOf(key: Uint8Array, digitsAt: number): number {
 /** A quick estimate, which compares both ends of each stem with those of the id before it. */
 export function spansMoreRuns(events: EventCursor, runsMax: number): boolean {
   let runs = 0
-  for (let previous = -1; runs <= runsMax && events.next(); ) {
+  for (let previous = -1; runs <= runsMax && events.next();) {
     const { bytes, eventIdAt, sourceAt } = events
     if (eventIdAt + HASH_LENGTH >= sourceAt || bytes[eventIdAt + HASH_LENGTH] !== DASH) continue
     const digitsAt = eventIdAt + HASH_LENGTH + 1

@@ -25,7 +25,7 @@ export interface PlacedId extends Id {
 /** Of a stored group that begins at `first`. */
 export function idsIn(first: number, value: Uint8Array): PlacedId[] {
   const ids: PlacedId[] = []
-  for (const cursor = openCommand(value); cursor.next(); )
+  for (const cursor = openCommand(value); cursor.next();)
     ids.push({ key: idKeyOf(cursor), position: first + cursor.seen - 1 })
   return ids
 }

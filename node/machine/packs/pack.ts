@@ -65,7 +65,7 @@ export const packPositionOf = (position: number, packed: Uint8Array): number =>
  */
 export async function packed(groups: Values, zstd: Zstd): Promise<Values> {
   const stored = new Map<number, Uint8Array>()
-  for (const waiting = [...packsOf(groups)]; waiting.length > 0; ) {
+  for (const waiting = [...packsOf(groups)]; waiting.length > 0;) {
     const some = waiting.splice(0, PACKS_AT_ONCE).map((members) => storedFormOf(members, zstd))
     for (const [position, value] of (await Promise.all(some)).flat()) stored.set(position, value)
   }
@@ -103,7 +103,7 @@ export async function unpacked(first: number, pack: Uint8Array, zstd: Zstd): Pro
 
 function groupsIn(first: number, content: Uint8Array): Values {
   const groups = new Map<number, Uint8Array>()
-  for (let at = 0; at < content.length; ) {
+  for (let at = 0; at < content.length;) {
     const end = at + GROUP_HEAD_BYTES + readUint32(content, at + 2)
     groups.set(first + readUint16(content, at), content.subarray(at + GROUP_HEAD_BYTES, end))
     at = end
@@ -116,7 +116,7 @@ function fingerprintsIn(content: Uint8Array, groups: Values): number[] {
   const places: number[] = []
   for (const value of groups.values()) {
     const offset = value.byteOffset - content.byteOffset + FINGERPRINT_AT
-    for (const cursor = openCommand(value); cursor.next(); ) places.push(offset + cursor.start)
+    for (const cursor = openCommand(value); cursor.next();) places.push(offset + cursor.start)
   }
   return places
 }

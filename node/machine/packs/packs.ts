@@ -223,7 +223,7 @@ export class Packs {
       for (const [at, value] of again) progress = counted(progress, at, value, 1)
       for (const [at, value] of groups) values.set(at, again.get(at) ?? value)
     }
-    for (const waiting = [...touched.values()]; waiting.length > 0; ) {
+    for (const waiting = [...touched.values()]; waiting.length > 0;) {
       const some = waiting.splice(0, PACKS_AT_ONCE)
       await Promise.all(some.map((group) => this.#open(...group).then(packAgain)))
     }

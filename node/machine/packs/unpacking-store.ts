@@ -145,7 +145,7 @@ function unpackingIterator(stored: StoreIterator, range: KeyRange, plain: Plain)
   const ahead: [key: Uint8Array, value: ReturnType<Plain>][] = []
   let hasEnded = false
   const next = async (): Promise<Pair | undefined> => {
-    for (let bytes = ahead.length > 0 ? bytesMax : 0; !hasEnded && bytes < bytesMax; ) {
+    for (let bytes = ahead.length > 0 ? bytesMax : 0; !hasEnded && bytes < bytesMax;) {
       const pair = await stored.next()
       hasEnded = pair === undefined
       if (pair === undefined) break
@@ -164,7 +164,7 @@ function unpackingIterator(stored: StoreIterator, range: KeyRange, plain: Plain)
     next,
     async nextv(size) {
       const pairs: Pair[] = []
-      for (let bytes = 0; pairs.length < size && bytes < bytesMax; ) {
+      for (let bytes = 0; pairs.length < size && bytes < bytesMax;) {
         const pair = await next()
         if (pair === undefined) break
         pairs.push(pair)

@@ -185,7 +185,7 @@ export class Deletion {
     const unread = [...new Set(firsts)].sort((one, other) => one - other)
     const values = new Map<number, Uint8Array>()
     let previous: Uint8Array | undefined
-    for (let bytes = 0; unread.length > 0 && bytes < EARLIER.bytesMax; ) {
+    for (let bytes = 0; unread.length > 0 && bytes < EARLIER.bytesMax;) {
       const some = unread.splice(
         0,
         countToFetch(this.#store, unread.slice(0, EARLIER.groupsAtOnce)),

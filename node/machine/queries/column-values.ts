@@ -79,7 +79,7 @@ function ofOnlyPage(view: SegmentView, page: SourcePage): ByRow<string> | null {
 
 function nextMatch(rows: Uint16Array, mask: Mask, from: number): number {
   let entry = from
-  for (const { length } = rows; entry < length && mask[rows[entry]!] !== YES; ) entry++
+  for (const { length } = rows; entry < length && mask[rows[entry]!] !== YES;) entry++
   return entry
 }
 

@@ -17,7 +17,7 @@ export function verdictsOf(
   const verdicts = view.isSliced
     ? usedBy(page, within, verdict)
     : new Uint8Array(page.dictionary().starts.length - 1).fill(verdict)
-  for (let first = verdicts.indexOf(verdict); first !== -1; ) {
+  for (let first = verdicts.indexOf(verdict); first !== -1;) {
     const gap = view.isSliced ? verdicts.indexOf(NO, first) : -1
     const end = gap === -1 ? verdicts.length : gap
     view.work += clearFailing(page.dictionary(), test, verdicts, first, end)

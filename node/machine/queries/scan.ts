@@ -51,7 +51,7 @@ export class Scan {
     if (positions !== undefined) return (await rows.at(positions, span)) ?? end
     if (span.from >= span.to || !(rows.filter.isSelective || fold))
       return (await rows.run(span)) ?? end
-    for (let rest = span, width = fold ? WIDTH.most : WIDTH.first; ; ) {
+    for (let rest = span, width = fold ? WIDTH.most : WIDTH.first; ;) {
       const { segments, part } =
         (rest === span && this.#resumedPart(span)) || this.#nextPart(rest, width)
       const reached =

@@ -118,7 +118,7 @@ export class Select {
     const aggregation = this.#aggregation
     while (views.length > 0) {
       const wanted = new Map<SegmentView, Set<number>>()
-      for (let bytes = 0; views.length > 0 && bytes < READ_BYTES; ) {
+      for (let bytes = 0; views.length > 0 && bytes < READ_BYTES;) {
         const view = views.shift()!
         const pages = filter.pagesOf(view)
         if (pages === null) continue

@@ -17,7 +17,7 @@ const pages = new Array<Int32Array | null>(CASED_END / PAGE_POINTS).fill(null)
  */
 export function foldToStart(bytes: Uint8Array, from: number, to: number): number {
   let written = 0
-  for (let at = from; at < to; ) {
+  for (let at = from; at < to;) {
     const byte = bytes[at++]!
     if (byte < 0xc2 || byte > 0xf4) {
       bytes[written++] = byte >= 0x41 && byte <= 0x5a ? byte | 0x20 : byte

@@ -69,7 +69,7 @@ export function copyUnescaped(
   outAt: number,
 ): number {
   let written = outAt
-  for (let at = from; at < to; ) {
+  for (let at = from; at < to;) {
     if (bytes[at] !== BACKSLASH) out[written++] = bytes[at++]!
     else if (bytes[at + 1] !== LOWER_U) {
       out[written++] = UNESCAPED[bytes[at + 1]!]!

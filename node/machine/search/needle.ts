@@ -78,7 +78,7 @@ export class Needle {
 
   #find(from: number): number {
     const expression = this.#expression
-    for (let at = from; at + this.#length <= this.#group.length; ) {
+    for (let at = from; at + this.#length <= this.#group.length;) {
       if (at + this.#length > this.#windowAt + this.#window.length) {
         this.#window = this.#group.toString('latin1', at, at + WINDOW_BYTES)
         this.#windowAt = at

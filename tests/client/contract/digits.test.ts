@@ -12,8 +12,8 @@ const digits = fc
   })
   .map((runs) => runs.map(([digit, length]) => digit.repeat(length)).join(''))
 
-test('a number becomes its significant digits and the power of ten that BigInt computes', () => {
-  fc.assert(
+test('a number becomes its significant digits and the power of ten that BigInt computes', async () => {
+  await fc.assert(
     fc.property(
       digits,
       digits,

@@ -33,8 +33,8 @@ async function idsOf(text: string | Buffer, fileId?: string): Promise<string[]> 
 }
 
 describe('lines', () => {
-  test('are the same however the bytes arrive', () => {
-    fc.assert(
+  test('are the same however the bytes arrive', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.constantFrom('a', 'bb', '\n', '\r\n', 'ä', ''), { maxLength: 40 }),
         fc.integer({ min: 1, max: 7 }),

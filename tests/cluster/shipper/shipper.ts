@@ -205,7 +205,7 @@ export function machine(cluster = new MapCluster()) {
     lines: () => events().map(({ payload }) => payload.line),
     /** Returns when the coarse clock of the file system has moved on. */
     tick() {
-      for (const fromMs = probeMs(); probeMs() === fromMs; );
+      for (const fromMs = probeMs(); probeMs() === fromMs;);
       return probeMs() - 0.001
     },
   }

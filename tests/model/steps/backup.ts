@@ -2,7 +2,7 @@
 
 import { existsSync, globSync, mkdirSync, readdirSync, renameSync, watch } from 'node:fs'
 import path from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { traceIn } from '../checks.ts'
 import { type Model, must } from '../model.ts'
 import type { World } from '../world.ts'

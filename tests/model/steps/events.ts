@@ -1,7 +1,7 @@
 // Steps that publish and read.
 
 import { createHmac } from 'node:crypto'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { FollowedEvent } from '../../../client/sdk/client-options.ts'
 import { CLOUD_SOURCE, healthy, seen, soon } from '../checks.ts'
 import {

@@ -1,6 +1,6 @@
 // A sender that puts several events into a delivery, and groups them anew when it retries.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { healthy, idOf, soon } from '../checks.ts'
 import { type Model, must } from '../model.ts'
 import { HOOK_TOKEN, type World } from '../world.ts'

@@ -1,7 +1,7 @@
 // Steps that schedule events, and that steer a group through the client.
 
 import { randomUUID } from 'node:crypto'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { ConsumeAnswer, ConsumerGroup, Steered } from '../../../client/index.ts'
 import { DAY_SEC, healthy } from '../checks.ts'
 import { type Event, GROUPS, type Group, type JobState, type Model, must } from '../model.ts'

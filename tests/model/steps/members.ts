@@ -1,6 +1,6 @@
 // Steps that add and remove nodes, while another step runs or a node is killed.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Cluster } from '../../../client/contract/api/state.ts'
 import { checkMembers, healthy, soon } from '../checks.ts'
 import { type Model, must, type Shard } from '../model.ts'

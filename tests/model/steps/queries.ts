@@ -1,7 +1,7 @@
 // Steps that ask with the query language: by position and by time, for fields, for levels, and as a stream.
 
 import { isDeepStrictEqual } from 'node:util'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { plainFields, queries } from '../../plain-query.ts'
 import { type Event, must } from '../model.ts'
 import { plainEvent, timeOf } from '../scan.ts'

@@ -1,6 +1,6 @@
 // Steps in which a worker finishes all messages of a group.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { eventsAt, figuresAt, healthy, seen, soon } from '../checks.ts'
 import { described, GROUPS, type Model, type Mood, matches, must, RESULTS } from '../model.ts'
 import type { Delivery, Job } from '../worker.ts'
@@ -164,7 +164,7 @@ async function work(
 
 async function deadAt(node: Node, topic: string, group: string): Promise<Set<number>> {
   const dead = new Set<number>()
-  for (let after: number | null = 0; after !== null; ) {
+  for (let after: number | null = 0; after !== null;) {
     const query = new URLSearchParams({ topic, group, after: String(after) })
     const page: { messages: { position: number }[]; next: number | null } = await node.json(
       `/queue/dead?${query}`,

@@ -1,6 +1,6 @@
 // Steps that forget events, set rules, and let time pass.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { checkRest, DAY_SEC, idOf } from '../checks.ts'
 import { type Limits, type Model, matches, must, type Shard, TOPICS } from '../model.ts'
 import { DAY_MS, type World } from '../world.ts'

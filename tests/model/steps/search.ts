@@ -1,6 +1,6 @@
 // Steps that publish log events and search for them. Each result must equal the scan of scan.ts.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { StoredEvent } from '../../../client/contract/api/event.ts'
 import type { ConsumeAnswer } from '../../../client/contract/api/queue.ts'
 import type { EventsQuery } from '../../../client/sdk/client-options.ts'
@@ -147,7 +147,7 @@ export async function readByPages(query: EventsQuery, world: World): Promise<Sto
 async function firstMessages(node: Node, names: object, count: number, world: World) {
   const positions: number[] = []
   // The last request must find nothing more, unless the group has more than `count`.
-  for (let isLast = false; !isLast; ) {
+  for (let isLast = false; !isLast;) {
     isLast = positions.length >= count
     const attempt_id = `${positions.length}-${isLast}`
     const wanted = { ...names, attempt_id, max: 100, visibility_timeout_sec: 3_600 }

@@ -1,6 +1,6 @@
 // What a kind of step is, and the values that several kinds draw.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { type Model, TOPICS } from '../model.ts'
 import type { World } from '../world.ts'
 

@@ -3,7 +3,7 @@
 import { globSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Level } from 'level'
 import { expect, onTestFinished, vi } from 'vitest'
 import { gatedLevel, type NativeLevel } from '../../../node/leveldb/gated-level.ts'
@@ -27,7 +27,7 @@ interface Call {
 test('in any history, no read waits or overlaps two changes, and changes run one by one in order', async () => {
   // A number ends one of the running calls. Every other call fails.
   const step = fc.oneof(fc.constantFrom<Kind>('read', 'change'), fc.nat(9))
-  const property = fc.asyncProperty(fc.array(step, { minLength: 30 }), async (steps) => {
+  const property = fc.property(fc.array(step, { minLength: 30 }), async (steps) => {
     const gate = new SnapshotGate()
     const [running, begun]: [Call[], Call[]] = [[], []]
 

@@ -26,7 +26,7 @@ const sorted = (lines: readonly string[]): string[] => lines.toSorted()
 
 test('a start finds the records of its checkpoint, after any changes and restarts', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 60 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 60 }), async (steps) => {
       const store = new JournalStore()
       let images = new Images(store)
       let records = newRecords()

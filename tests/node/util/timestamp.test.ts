@@ -13,10 +13,10 @@ function instant(text: string): number {
   return ms
 }
 
-test('every instant of the years 0 to 9999 is understood as Date prints it', () => {
+test('every instant of the years 0 to 9999 is understood as Date prints it', async () => {
   const min = Date.parse('0000-01-01T00:00:00Z')
   const max = Date.parse('9999-12-31T23:59:59.999Z')
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min, max }), (ms) => {
       const text = new Date(ms).toISOString()
 

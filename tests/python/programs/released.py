@@ -3,7 +3,7 @@
 import json
 import sys
 import threading
-from datetime import date, datetime, timezone
+from datetime import UTC, date, datetime
 from decimal import Decimal
 from uuid import UUID
 
@@ -12,7 +12,7 @@ import sekali
 topic, run = sys.argv[1:]
 stop = threading.Event()
 errors: list[str] = []
-NOON = datetime(2026, 1, 5, 12, tzinfo=timezone.utc)
+NOON = datetime(2026, 1, 5, 12, tzinfo=UTC)
 PAYLOAD = {
     "at": NOON,
     "day": date(2026, 1, 5),

@@ -60,7 +60,7 @@ function fixture(): Buffer {
 
 function recordsIn(bytes: Buffer) {
   const records = []
-  for (let offset = 0; offset < bytes.length; ) {
+  for (let offset = 0; offset < bytes.length;) {
     const header = readHeader(bytes, offset, NAME_CRC)
     if (header === null || !isUndamaged(bytes, offset, header)) return records
     records.push({ offset, header })
@@ -114,7 +114,7 @@ test('what was written is read back', () => {
   })
 })
 
-test('any entry is read back, and takes up what was said', () => {
+test('any entry is read back, and takes up what was said', async () => {
   const anyEntry: fc.Arbitrary<Entry> = fc.record({
     index: fc.maxSafeNat(),
     term: fc.maxSafeNat(),
@@ -128,7 +128,7 @@ test('any entry is read back, and takes up what was said', () => {
     ),
     data: fc.uint8Array({ maxLength: 100 }),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(anyEntry, fc.maxSafeNat(), (entry, write) => {
       const writer = new RecordWriter()
       writer.begin(NAME_CRC, write)

@@ -58,8 +58,8 @@ describe('codec', () => {
     },
   )
 
-  test('decode(encode(message)) is the message', () => {
-    fc.assert(
+  test('decode(encode(message)) is the message', async () => {
+    await fc.assert(
       fc.property(anyMessage, (message) => {
         const decoded = decodeMessage(kindOf(message), payloadOf(message))
 
@@ -77,8 +77,8 @@ describe('codec', () => {
     expect(decoded.type === 'Append' && decoded.entries[1]!.data.buffer).toBe(payload.buffer)
   })
 
-  test('random bytes give BadFrameError, never anything else', () => {
-    fc.assert(
+  test('random bytes give BadFrameError, never anything else', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), fc.boolean(), (bytes, small) => {
         expectRefusedOrDecoded(small ? 'message' : 'entries', Buffer.from(bytes))
       }),
@@ -86,9 +86,9 @@ describe('codec', () => {
     )
   })
 
-  test('a message with some bytes changed, cut or added is refused or is another message', () => {
+  test('a message with some bytes changed, cut or added is refused or is another message', async () => {
     const change = fc.record({ at: fc.nat(400), byte: fc.nat(255) })
-    fc.assert(
+    await fc.assert(
       fc.property(
         anyMessage,
         fc.array(change, { minLength: 1, maxLength: 4 }),

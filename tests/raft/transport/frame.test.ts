@@ -46,13 +46,13 @@ describe('frames', () => {
     expect(KEEPALIVE_FRAME.toString('hex')).toBe('00000001' + '3b614ab8' + '06')
   })
 
-  test('any cutting of the stream into chunks gives the same frames', () => {
+  test('any cutting of the stream into chunks gives the same frames', async () => {
     const frame = fc.oneof(
       fc.uint8Array({ maxLength: 1000 }).map((payload) => [FRAME.message, payload] as const),
       fc.uint8Array({ maxLength: 5000 }).map((payload) => [FRAME.entries, payload] as const),
       fc.constant([FRAME.keepalive, new Uint8Array()] as const),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(frame), fc.array(fc.integer({ min: 1, max: 700 })), (frames, cuts) => {
         const stream = Buffer.concat(frames.map(([kind, payload]) => frameOf(kind, payload)))
         const chunks: Buffer[] = []

@@ -244,7 +244,7 @@ describe('handshake', () => {
     expect(() => dialler().step(FRAME.hello, Buffer.alloc(0))).toThrow(BadFrameError)
   })
 
-  test('any bytes in any handshake frame give a refusal or BadFrameError, never a welcome', () => {
+  test('any bytes in any handshake frame give a refusal or BadFrameError, never a welcome', async () => {
     const packr = new Packr({ useRecords: false })
     const kinds = fc.constantFrom(
       FRAME.hello,
@@ -257,7 +257,7 @@ describe('handshake', () => {
       fc.uint8Array({ maxLength: 300 }),
       fc.uint8Array({ maxLength: 300 }).map((inner) => packr.pack([inner])),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(kinds, bytes, fc.boolean(), (kind, payload, greeted) => {
         const accept = acceptor()
         if (greeted) accept.step(...opened(dialler().hello()))

@@ -100,7 +100,7 @@ const shown = (key: string): string => JSON.stringify(key)
 
 /** A node that has purged a line before the log format allowed a short tombstone keeps all 16 bytes. So does a key. */
 function shortened(value: Uint8Array, content: Map<string, Uint8Array>): Uint8Array {
-  for (const cursor = openCommand(value); cursor.next(); ) {
+  for (const cursor = openCommand(value); cursor.next();) {
     if (!cursor.isStripped || !hasIdOfLine(cursor)) continue
     value[cursor.start + KEY_SPACE_AT]! |= IS_SHORT
     value.fill(0, cursor.start + FINGERPRINT_AT + 4, cursor.start + FINGERPRINT_AT + 16)
@@ -113,7 +113,7 @@ function shortened(value: Uint8Array, content: Map<string, Uint8Array>): Uint8Ar
 /** Only a node whose disk was full has them. */
 function withoutLoanMarks(value: Uint8Array): Uint8Array {
   const copy = Uint8Array.from(value)
-  for (const cursor = openCommand(copy); cursor.next(); )
+  for (const cursor = openCommand(copy); cursor.next();)
     copy[cursor.start + KEY_SPACE_AT]! &= ~IS_BORROWED
   return copy
 }

@@ -75,7 +75,7 @@ export class JobWitness implements Observer {
   }
 
   #store(command: Uint8Array, { positions, flags }: EntryOutcome): void {
-    for (const event = openCommand(command); event.next(); ) {
+    for (const event = openCommand(command); event.next();) {
       const topic = event.text(event.topicAt, event.eventIdAt)
       if (flags[event.seen - 1] !== ACCEPTED || !topic.startsWith('jobs.')) continue
       const position = positions[event.seen - 1]!

@@ -78,7 +78,7 @@ export class QuickChecks implements Observer {
     if (missedMs !== undefined && this.#world.nowMs - missedMs >= ID_NOTICE_MS)
       broken(RULE, `${id} answers although it lacks an entry that was applied at ${missedMs}`)
     if (node.isUnreliable) return
-    for (const event = new EventCursor(batch.bytes, 0, batch.count); event.next(); ) {
+    for (const event = new EventCursor(batch.bytes, 0, batch.count); event.next();) {
       const topic = event.text(event.topicAt, event.eventIdAt)
       const position = positions[event.seen - 1]!
       const hasExpired = ({ running }: SimNode): boolean =>

@@ -24,7 +24,7 @@ export function withoutRuns(id: string, content: Map<string, Uint8Array>): Map<s
   for (const [key, value] of content) {
     if (key[0] !== 'e') continue
     const before = entryPosition(Buffer.from(key, 'latin1')) - 1
-    for (const cursor = openCommand(value); cursor.next(); )
+    for (const cursor = openCommand(value); cursor.next();)
       values.set(before + cursor.seen, dedupValueOf(before + cursor.seen, cursor))
   }
   for (const [run, extents] of runs) {

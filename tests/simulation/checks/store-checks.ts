@@ -104,7 +104,7 @@ export class DecidesAsTheModel implements Observer {
         broken('I11', `${id} decides ${outcome} at index ${entry.index}, others decided ${known}`)
       if (known === undefined) this.#waiting.set(entry.index, { node: id, entry, result, outcome })
     }
-    for (let due = this.#waiting.get(this.#next); due !== undefined; ) {
+    for (let due = this.#waiting.get(this.#next); due !== undefined;) {
       this.#waiting.delete(this.#next)
       const expected = textOf(this.#decide(due))
       if (expected !== due.outcome)

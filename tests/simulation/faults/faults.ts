@@ -465,18 +465,12 @@ const FAULTS = {
 
 type DrawnFaultKind = keyof typeof FAULTS
 type DirectedFaultKind =
-  | keyof typeof DIRECTED_FAULTS
-  | keyof typeof TIMED_FAULTS
-  | keyof typeof REMEDY_FAULTS
+  keyof typeof DIRECTED_FAULTS | keyof typeof TIMED_FAULTS | keyof typeof REMEDY_FAULTS
 type MemberFaultKind = keyof typeof MEMBER_FAULTS
 type KeyFaultKind = keyof typeof KEY_FAULTS
 type CopyFaultKind = keyof typeof COPY_FAULTS
 export type FaultKind =
-  | DrawnFaultKind
-  | DirectedFaultKind
-  | MemberFaultKind
-  | CopyFaultKind
-  | KeyFaultKind
+  DrawnFaultKind | DirectedFaultKind | MemberFaultKind | CopyFaultKind | KeyFaultKind
 
 /** What a seed draws from. Directed faults are left out: they strike where a scenario names them, and change no seed. */
 export const DRAWN_FAULT_KINDS = Object.keys(FAULTS) as readonly DrawnFaultKind[]

@@ -29,7 +29,7 @@ export async function shrink(
   })
   const faults = () => planOf(run.seed, run.seconds, best.overrides).faults
 
-  for (let smaller = true; smaller; ) {
+  for (let smaller = true; smaller;) {
     smaller = false
     for (const kind of new Set(faults())) {
       const rest = faults().filter((other) => other !== kind)

@@ -171,7 +171,7 @@ export class Jobs {
     const batch = this.#encode(events)
     const sentMs = this.#world.wallMs
     await backend.publish(batch, this.#world.nowMs + DEADLINE_MS)
-    for (const stamped = new EventCursor(batch.bytes, 0, batch.count); stamped.next(); ) {
+    for (const stamped = new EventCursor(batch.bytes, 0, batch.count); stamped.next();) {
       const { delay_sec } = events[stamped.seen - 1]!
       if (!delay_sec) continue
       const fromMs = stamped.runAtMs! - 1_000 * delay_sec

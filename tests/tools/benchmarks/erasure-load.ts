@@ -67,7 +67,7 @@ async function publish(count: number, topicOf: (number: number) => string) {
 
 async function medianMs(routeOf: () => string) {
   const all: number[] = []
-  for (const endMs = performance.now() + 1_000 * READ_SECONDS; performance.now() < endMs; ) {
+  for (const endMs = performance.now() + 1_000 * READ_SECONDS; performance.now() < endMs;) {
     const startMs = performance.now()
     await call(routeOf())
     all.push(performance.now() - startMs)

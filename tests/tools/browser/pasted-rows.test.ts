@@ -250,7 +250,7 @@ test.runIf(IS_FULL)(
       fc.constantFrom(true, null, 'WARN', 50),
     ]
     const count = Math.min(hooks.length, Math.floor(PASTES / 4))
-    const made = fc.sample(fc.object({ key, values, maxDepth: 2 }), PASTES - count)
+    const made = await fc.sample(fc.object({ key, values, maxDepth: 2 }), PASTES - count)
     const payloads = [
       ...Array.from({ length: count }, (_, at) => hooks[Math.floor((at * hooks.length) / count)]),
       ...made,

@@ -87,7 +87,7 @@ test.for(volume([CASES[0], CASES.at(-1)], CASES))('%s, on %s', async ([what, who
 
   const read = async (client: NodeClient): Promise<unknown[]> => {
     const payloads: unknown[] = []
-    for (let after: string | null = '0'; after !== null; ) {
+    for (let after: string | null = '0'; after !== null;) {
       const { body } = await client.request(
         'GET',
         `/events?topic=${TOPIC}&limit=1000&after=${after}`,

@@ -71,7 +71,7 @@ async function untilLevelDb(sign: RegExp, state: string): Promise<boolean> {
 
 async function keptBy(client: NodeClient): Promise<Set<string>> {
   const ids = new Set<string>()
-  for (let after: number | null = 0; after !== null; ) {
+  for (let after: number | null = 0; after !== null;) {
     const query = `topic=kept&limit=200&consistency=linearizable&after=${after}`
     const { status, body } = await client.request('GET', `/events?${query}`)
     expect(status).toBe(200)

@@ -65,7 +65,7 @@ test(
       await Promise.all(['kept', 'kept', 'kept', 'brief'].map(publish))
     let isOver = false
     const load = (async () => {
-      for (let dueMs = performance.now(); !isOver; ) {
+      for (let dueMs = performance.now(); !isOver;) {
         await publish('brief')
         dueMs += (1_000 * REQUEST_LINES) / LINES_PER_SECOND
         await sleep(Math.max(0, dueMs - performance.now()))

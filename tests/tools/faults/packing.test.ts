@@ -43,7 +43,7 @@ async function metric(url, name) {
 /** The ids of the kept events whose content is right. */
 async function keptAt(url) {
   const ids = new Set()
-  for (let after = '0'; after !== null; ) {
+  for (let after = '0'; after !== null;) {
     const query = `topic=kept&limit=1000&consistency=linearizable&after=${after}`
     const { events, next } = await (await fetch(`${url}/events?${query}`)).json()
     for (const { event_id, payload } of events)

@@ -49,7 +49,7 @@ describe('three nodes', () => {
   async function read(topic: string) {
     const events: { topic: string; event_id: string; source: string; payload: unknown }[] = []
     let text = ''
-    for (let after: string | null = '0'; after !== null; ) {
+    for (let after: string | null = '0'; after !== null;) {
       const query = `topic=${topic}&after=${after}&consistency=linearizable`
       const page: string = await (await fetch(`${cluster.urls[0]}/events?${query}`)).text()
       text += page

@@ -30,7 +30,7 @@ from ._work import Worker
 from ._work_options import Topics, WorkOptions
 
 if TYPE_CHECKING:
-    from typing_extensions import Self, Unpack
+    from typing import Self, Unpack
 
 
 class AsyncSekali:

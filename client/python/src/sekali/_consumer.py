@@ -95,7 +95,7 @@ class Consumer:
         age = stopwatch(self._runtime)
         try:
             cluster, taken = await self._membership.poll(wanted)
-        except (CancelledError, SekaliError):
+        except CancelledError, SekaliError:
             if not self._settings.is_stopping():
                 raise
             if free and not self._runtime.closed:

@@ -17,7 +17,7 @@ class Job:
         message: Message,
         keeper: Keeper,
         membership: Membership,
-        on_finished: Callable[["Job"], None],
+        on_finished: Callable[[Job], None],
     ) -> None:
         self.keeper = keeper
         self._message = message

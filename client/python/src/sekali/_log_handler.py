@@ -11,7 +11,7 @@ import threading
 import time
 import weakref
 from collections.abc import Callable
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from ssl import SSLContext
 
 import httpx
@@ -85,7 +85,7 @@ class LogHandler(logging.Handler):
             if job := current_job():
                 named = {"job_id": job.event_id, "job_topic": job.topic, "job_group": job.group}
                 payload |= {name: value for name, value in named.items() if name not in payload}
-            created = datetime.fromtimestamp(record.created, timezone.utc)
+            created = datetime.fromtimestamp(record.created, UTC)
             event = Event(self._topic, payload, source=self._source, timestamp=created)
             self._shipper.add(encode(event_fields(event)))
         except Exception as error:

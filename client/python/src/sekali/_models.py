@@ -6,7 +6,7 @@ import os
 import time
 from dataclasses import KW_ONLY, dataclass, field, fields
 from datetime import datetime, timedelta
-from typing import Any, Generic, Literal, TypeVar
+from typing import Any, Literal, TypeVar
 
 # The type of a payload.
 P = TypeVar("P", default=dict[str, Any])
@@ -69,7 +69,7 @@ class Published:
 
 
 @dataclass(slots=True)
-class _Stored(Generic[P]):
+class _Stored[P]:
     topic: str
     event_id: str
     payload: P

@@ -172,11 +172,8 @@ class _Channel:
         self._items.put_nowait(item)
 
     async def get(self, seconds: float | None = None) -> Any:
-        if seconds is None:
-            return await self._items.get()
-        # Before Python 3.12, `wait_for` can swallow a cancellation.
-        timer = asyncio.get_running_loop().call_later(seconds, self.put, None)
         try:
-            return await self._items.get()
-        finally:
-            timer.cancel()
+            async with asyncio.timeout(seconds):
+                return await self._items.get()
+        except TimeoutError:
+            return None

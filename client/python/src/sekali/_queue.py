@@ -29,7 +29,7 @@ from ._steering import POSITIONS_MAX, in_each, steer
 from ._wire import plain, seconds_of
 
 if TYPE_CHECKING:
-    from typing_extensions import Unpack
+    from typing import Unpack
 
 _UNFINISHED = ("scheduled", "waiting", "held", "retrying", "dead")
 

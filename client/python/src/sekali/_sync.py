@@ -29,7 +29,7 @@ from ._work import Worker
 from ._work_options import Topics, WorkOptions
 
 if TYPE_CHECKING:
-    from typing_extensions import Self, Unpack
+    from typing import Self, Unpack
 
 
 class Sekali:

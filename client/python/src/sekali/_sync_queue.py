@@ -2,17 +2,15 @@
 
 from collections.abc import Callable, Coroutine, Iterator
 from functools import wraps
-from typing import Any, Concatenate, ParamSpec
+from typing import Any, Concatenate
 
 from ._on_threads import run
 from ._queue import AsyncConsumerGroup, AsyncQueue
 from ._queue_models import MessageInfo, State
 from ._runtime import T
 
-P = ParamSpec("P")
 
-
-def _blocking(
+def _blocking[**P, T](
     method: Callable[Concatenate[Any, P], Coroutine[Any, Any, T]],
 ) -> Callable[Concatenate[Any, P], T]:
     @wraps(method)

@@ -6,7 +6,7 @@ import inspect
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from dataclasses import replace
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Any, Generic, TypedDict, TypeVar
+from typing import TYPE_CHECKING, Any, TypedDict, TypeVar
 
 from ._errors import InvalidRequest
 from ._lease import Lock
@@ -20,7 +20,7 @@ from ._wire import encode, event_fields, without_none
 from ._work_options import Topics, WorkerOptions, checked_topics
 
 if TYPE_CHECKING:
-    from typing_extensions import Unpack
+    from typing import Unpack
 
     from ._async import AsyncSekali
     from ._sync import Sekali
@@ -43,7 +43,7 @@ class PublishOptions(_Fields, total=False):
     if_held: Lock | None
 
 
-class _Typed(Generic[P]):
+class _Typed[P]:
     def __init__(self, name: Topics, model: type[P] | None, omit_unset: bool) -> None:
         if omit_unset and model is None:
             raise TypeError("omit_unset needs a model, whose defaults say what is unset")

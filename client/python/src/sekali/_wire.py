@@ -32,7 +32,7 @@ def decode(content: bytes) -> Any:
     """Returns None for what is not JSON."""
     try:
         return json.loads(content)
-    except (json.JSONDecodeError, UnicodeDecodeError):
+    except json.JSONDecodeError, UnicodeDecodeError:
         return None
     except ValueError:
         # Python limits the digits of an int. One such number must not make its page unreadable.

@@ -27,7 +27,7 @@ export async function cache({ cluster, options, tell }: Bench): Promise<Line[]> 
     prepare?: () => Promise<unknown>,
   ): Promise<number> => {
     const times: number[] = []
-    for (const endMs = performance.now() + 1_000 * seconds; performance.now() < endMs; ) {
+    for (const endMs = performance.now() + 1_000 * seconds; performance.now() < endMs;) {
       await prepare?.()
       const startMs = performance.now()
       await work()

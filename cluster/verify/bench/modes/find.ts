@@ -127,7 +127,7 @@ function fields(node: NodeClient, from: number, size: number): Probe {
 
 async function allPages(node: NodeClient, filters: string): Promise<number[]> {
   const positions: number[] = []
-  for (let after = ''; ; ) {
+  for (let after = ''; ;) {
     const page = await ask<EventsPage>(node, 'GET', `/events?${filters}&limit=1000${after}`)
     positions.push(...page.events.map(({ position }) => position))
     if (page.next === null) return positions

@@ -45,7 +45,7 @@ export async function size(bench: Bench): Promise<Line[]> {
 
 async function diskAtRest(directories: readonly string[]): Promise<number[]> {
   const deadlineMs = performance.now() + REST_MS_MAX
-  for (let before = directories.map(diskBytesOf); ; ) {
+  for (let before = directories.map(diskBytesOf); ;) {
     await sleep(REST_MS)
     const now = directories.map(diskBytesOf)
     if (String(now) === String(before) || performance.now() > deadlineMs) return now

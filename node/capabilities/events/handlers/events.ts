@@ -119,7 +119,7 @@ async function longPoll(
   const gone = untilGone(c)
   const isGone = () => c.env.outgoing.closed
   const deadlineMs = api.monotonicMs() + waitMs
-  for (let { topic = null, after = 0 } = query; ; ) {
+  for (let { topic = null, after = 0 } = query; ;) {
     const page = await api.pages.read({ ...query, after }, isGone)
     after = page.reached
     if (page.events.length > 0 || isGone() || api.monotonicMs() >= deadlineMs) return page

@@ -100,7 +100,7 @@ export class Arrivals {
 
   async #before(topic: string, last: number, refuseIfLate: () => void): Promise<Arrival | null> {
     let arrival: Arrival | null = null
-    for (let after: number | null = last; arrival === null && after !== null; ) {
+    for (let after: number | null = last; arrival === null && after !== null;) {
       refuseIfLate()
       const page: Page = await this.#api.pages.read({
         topic,

@@ -19,7 +19,7 @@ export async function countWindow(
   const { sinceMs, untilMs } = filters
   const query = { ...grouping, sinceMs, stepMs: untilMs - sinceMs, intervals: 1 }
   const total = new Groups(1, grouping.of !== undefined)
-  for (let after: number | null = backend.events.stats().lastPosition + 1; after !== null; ) {
+  for (let after: number | null = backend.events.stats().lastPosition + 1; after !== null;) {
     refuseIfLate()
     const page: Counts = await pages.run(
       (reader) => new Counting(reader, filters, query, after!),

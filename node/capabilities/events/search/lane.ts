@@ -79,7 +79,7 @@ export class SearchLane {
 
   async #runAll(): Promise<void> {
     this.#isRunning = true
-    for (let owedToCheapestMs = 0; this.#waiting.length > 0; ) {
+    for (let owedToCheapestMs = 0; this.#waiting.length > 0;) {
       const isForCheapest = owedToCheapestMs > 0
       const { account, step } = this.#waiting.splice(isForCheapest ? this.#cheapest() : 0, 1)[0]!
       const startMs = this.#monotonicMs()

@@ -117,7 +117,7 @@ class Context {
     if (edge === undefined) return
     const wanted = neighboursOf(edge)
     let after = /** @type {string | null} */ (wanted.after)
-    for (let missing = count; missing > 0 && after !== null; ) {
+    for (let missing = count; missing > 0 && after !== null;) {
       const { events, next } = await this.#page({ ...wanted, order, after, limit: `${missing}` })
       if (order === 'desc') this.#events.unshift(...events.toReversed())
       else this.#events.push(...events)

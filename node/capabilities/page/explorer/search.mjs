@@ -135,7 +135,7 @@ export class Search {
       min_position: String(last),
     }
     let limit = DOWNLOAD_PAGE.firstEvents
-    for (let after = /** @type {string | null} */ (''); after !== null; ) {
+    for (let after = /** @type {string | null} */ (''); after !== null;) {
       const askedMs = this.#world.nowMs()
       const page = { ...wanted, limit: String(limit) }
       const { rows, next, history } = await this.#rows({ ...page, after }, signal)
@@ -418,7 +418,7 @@ export class Search {
    */
   async #get(route, parameters, signal) {
     const path = `${route}?${scopeOf(this.query, parameters)}`
-    for (let failure = /** @type {AskError | null} */ (null); ; ) {
+    for (let failure = /** @type {AskError | null} */ (null); ;) {
       try {
         const response = await this.#world.get(path, signal)
         // A download outlives its search, and must not put that one in the place of a later one.

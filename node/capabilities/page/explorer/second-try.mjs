@@ -47,7 +47,7 @@ export function enteredText(pasted) {
  * @param {Record<string, string>} parameters
  */
 export async function firstEvent(get, parameters) {
-  for (let cursor = {}; ; ) {
+  for (let cursor = {}; ;) {
     const page = await get('/events', { ...parameters, ...cursor, limit: '1' })
     const { events, next } = /** @type {Page} */ (page)
     if (events.length > 0 || next === null) return events[0]

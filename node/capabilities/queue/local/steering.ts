@@ -52,7 +52,7 @@ export class Steering {
 
   *#dead(number: number): Generator<number[]> {
     const { lastPosition } = this.#events.stats()
-    for (let after = 0; after < lastPosition; ) {
+    for (let after = 0; after < lastPosition;) {
       const group = this.#machine.groupAt(number)
       if (group === undefined) return
       const letters = deadAfter(after, group, this.#machine.bundles).take(CHANGED_PER_ENTRY_MAX)
@@ -123,7 +123,7 @@ export class Steering {
   async *#scheduled(group: Group): AsyncGenerator<Match[]> {
     const { lastPosition } = this.#events.stats()
     const query = { topics: new Scope(group.record.topic), scanMax: CHANGED_PER_ENTRY_MAX }
-    for (let after: SchedulePlace | null = placeAfter(this.#events.dueToMs); after !== null; ) {
+    for (let after: SchedulePlace | null = placeAfter(this.#events.dueToMs); after !== null;) {
       const { events, next } = await this.#events.schedule({ ...query, after })
       const ahead = events.filter(
         ({ place: [ms, at] }) => at <= lastPosition && isAhead([at, null, ms], group),

@@ -121,7 +121,7 @@ function* messagesAfter(
     .map(({ position }) => position)
   live.sort((one, other) => one - other)
   while (live.length > 0) yield live.splice(0, CHANGED_PER_ENTRY_MAX)
-  for (let last = after; ; ) {
+  for (let last = after; ;) {
     const dead: number[] = []
     for (const { position } of group.deadLetters.after(last)) {
       if (dead.push(position) === CHANGED_PER_ENTRY_MAX) break

@@ -164,15 +164,7 @@ export type QueueRecord =
   | number
 
 type Kind =
-  | 'group'
-  | 'dead'
-  | 'parked'
-  | 'lane'
-  | 'turn'
-  | 'mark'
-  | 'replay'
-  | 'watermark'
-  | 'bundle'
+  'group' | 'dead' | 'parked' | 'lane' | 'turn' | 'mark' | 'replay' | 'watermark' | 'bundle'
 
 export const WATERMARK_KEY = 'w'
 const KINDS: Readonly<Record<string, Kind>> = {

@@ -271,14 +271,7 @@ export interface ReplayTag {
 }
 
 export type QueueAnswer =
-  | number
-  | GroupNumber
-  | Taken
-  | Ended
-  | Returned
-  | Extended
-  | Redriven
-  | null
+  number | GroupNumber | Taken | Ended | Returned | Extended | Redriven | null
 
 export interface GroupNumber {
   readonly group: number

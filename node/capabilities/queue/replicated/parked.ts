@@ -90,7 +90,7 @@ export class Parked {
   add(rows: readonly Row[]): void {
     const { parts } = this
     const roomIn = (part: Part): number => PARKED_PER_RECORD_MAX - parts.positionsOf(part).length
-    for (let at = 0; at < rows.length; ) {
+    for (let at = 0; at < rows.length;) {
       const last = parts.all.at(-1)
       const part = last !== undefined && roomIn(last) > 0 ? last : this.#openPart()
       const some = rows.slice(at, at + roomIn(part))

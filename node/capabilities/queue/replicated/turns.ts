@@ -136,7 +136,7 @@ export class Turns {
 
   /** A message of another tenant with the same ordering key can block this one's without a notice. */
   #firstPlaceOf(heap: Heap<Place>): Place | undefined {
-    for (; heap.first !== undefined; ) {
+    for (; heap.first !== undefined;) {
       const { first } = heap
       if (first.tenant.place === first) this.#place(first.tenant)
       if (first.tenant.place === first) return first

@@ -46,7 +46,7 @@ export async function positionFor(
     first = position
     return 'stop'
   }
-  for (let after: number | null = 0; after !== null && first > upTo; ) {
+  for (let after: number | null = 0; after !== null && first > upTo;) {
     after = await api.backend.events.scan({ ...query, after, order: 'asc' }, { event })
   }
   return first - 1

@@ -141,7 +141,7 @@ describe('an event', () => {
     expect(refused).toEqual({ schema: field, client: null, node: field })
   })
 
-  test('the schemas and the node take and refuse the same', () => {
+  test('the schemas and the node take and refuse the same', async () => {
     const name = fc.oneof(
       fc.string({ unit: 'binary', maxLength: 8 }),
       fc.constantFrom('a', 'a.b', '/a', 'a..b', '*', 'a/**', '>', '', 'é', '\ud800', '\0'),
@@ -172,7 +172,7 @@ describe('an event', () => {
       fc.jsonValue(),
     )
 
-    fc.assert(
+    await fc.assert(
       fc.property(body, (candidate) => {
         const taken = publishRequestSchema.safeParse(candidate).success
         expect(isTakenByNode(candidate)).toBe(taken)

@@ -32,7 +32,7 @@ test('a flood between 12,000 visitors is the first group', () => {
   expect(unlisted_max).toBeLessThanOrEqual(12)
 })
 
-test('the bounds hold over any pages and shards, and no event is lost', () => {
+test('the bounds hold over any pages and shards, and no event is lost', async () => {
   const value = fc.oneof(fc.constantFrom('a', 'b', null), fc.nat(40).map(String))
   const shard = fc.array(fc.array(value, { maxLength: 60, size: 'max' }), { maxLength: 4 })
   const room = 6
@@ -57,7 +57,7 @@ test('the bounds hold over any pages and shards, and no event is lost', () => {
       expect(length - count).toBeLessThanOrEqual(unlisted_max)
     }
   })
-  fc.assert(property)
+  await fc.assert(property)
 })
 
 test('in the cut page of an older node, all of `other` may have one value', () => {

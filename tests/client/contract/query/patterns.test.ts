@@ -107,13 +107,13 @@ test('a filter with a pattern of release 0.5 finds what it found there', () => {
   expect(stored.byColumns({ pattern: 'message:status 502 from <*>' }).all).toEqual([0, 2])
 })
 
-test('each run of letters and spaces in a pattern occurs in the text or the type', () => {
+test('each run of letters and spaces in a pattern occurs in the text or the type', async () => {
   const pieces = PATTERNS.slice(0, -1).flatMap(([text]) => text.split(/\b/))
   const texts = fc
     .array(fc.constantFrom(...pieces), { maxLength: 200, size: 'max' })
     .map((some) => some.join(''))
 
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (text) =>
       patternOf(text, 'KeyError')
         .split(/[^A-Za-z ]+/)

@@ -76,8 +76,8 @@ test.each([
 
 const odd = fc.string({ unit: fc.constantFrom(...' ab1":()*-<\\/.,é\n😀{['), maxLength: 12 })
 
-test('fieldTerm() writes any name and value so that they are read back', () => {
-  fc.assert(
+test('fieldTerm() writes any name and value so that they are read back', async () => {
+  await fc.assert(
     fc.property(odd.filter(Boolean), odd, (path, value) => {
       expect(parseQuery(`(${fieldTerm(path, value)})`)).toMatchObject({
         path,
@@ -88,8 +88,8 @@ test('fieldTerm() writes any name and value so that they are read back', () => {
   )
 })
 
-test('any text of any length gives a valid second try, whose parts it contains', () => {
-  fc.assert(
+test('any text of any length gives a valid second try, whose parts it contains', async () => {
+  await fc.assert(
     fc.property(fc.array(odd, { maxLength: 400, size: 'max' }), (pieces) => {
       const text = pieces.join('')
       const plain = asPlainText(text)

@@ -36,7 +36,7 @@ const diskWith = (change, end = '') => ({
 
 async function keptIn(outbox: OutboxFile) {
   const kept = []
-  for (let from = 0; Number.isFinite(from); ) {
+  for (let from = 0; Number.isFinite(from);) {
     const { events, next } = await outbox.read(from, 2, (number) => outbox.kept.has(number))
     kept.push(...events)
     from = next

@@ -371,30 +371,25 @@ test('PROPERTY: whatever nodes do, nothing is stored twice and every word is tru
   const script = fc.array(fc.constantFrom(...behaviours), { minLength: 1, maxLength: 8 })
 
   await fc.assert(
-    fc.asyncProperty(
-      script,
-      script,
-      fc.integer({ min: 1, max: 4 }),
-      async (first, second, count) => {
-        const world = new World()
-        world.script(A, ...first)
-        world.script(B, ...second)
-        const sent = Array.from({ length: count }, (_, number) => eventNumber(number))
+    fc.property(script, script, fc.integer({ min: 1, max: 4 }), async (first, second, count) => {
+      const world = new World()
+      world.script(A, ...first)
+      world.script(B, ...second)
+      const sent = Array.from({ length: count }, (_, number) => eventNumber(number))
 
-        const ended = await world
-          .drive(world.client({}, () => 0.5).publish(sent))
-          .catch((error: PublishError) => error)
+      const ended = await world
+        .drive(world.client({}, () => 0.5).publish(sent))
+        .catch((error: PublishError) => error)
 
-        const storedAt = sent.map(({ topic, event_id }) => world.stored.get(`${topic} ${event_id}`))
-        const results = ended instanceof PublishError ? ended.results : ended
-        for (const [place, result] of results.entries()) {
-          if (result !== null) expect(result.position).toBe(storedAt[place])
-          else if ((ended as PublishError).code !== 'outcome_unknown')
-            expect(storedAt[place]).toBe(undefined)
-        }
-        expect(world.timers).toBe(0)
-      },
-    ),
+      const storedAt = sent.map(({ topic, event_id }) => world.stored.get(`${topic} ${event_id}`))
+      const results = ended instanceof PublishError ? ended.results : ended
+      for (const [place, result] of results.entries()) {
+        if (result !== null) expect(result.position).toBe(storedAt[place])
+        else if ((ended as PublishError).code !== 'outcome_unknown')
+          expect(storedAt[place]).toBe(undefined)
+      }
+      expect(world.timers).toBe(0)
+    }),
     { numRuns: 300 },
   )
 })

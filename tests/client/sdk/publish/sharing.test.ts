@@ -395,7 +395,7 @@ test('PROPERTY: whatever nodes do, each call ends in time and truly', async () =
   })
 
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       script,
       script,
       fc.array(call, { minLength: 1, maxLength: 8 }),

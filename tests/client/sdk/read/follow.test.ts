@@ -398,7 +398,7 @@ describe('another node', () => {
       url: fc.constantFrom(A, B, C),
     })
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
+      fc.property(fc.array(step, { maxLength: 40 }), async (steps) => {
         world = new World()
         nodes = new Nodes(world)
         const sekali = client({ nodes: [A, B, C] })

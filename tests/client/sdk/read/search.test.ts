@@ -158,7 +158,7 @@ test('shards are merged newest first, and each page can be resumed without a gap
   const shardsOf = fc.array(gaps, { minLength: 1, maxLength: 3 })
   const size = fc.integer({ min: 1, max: 5 })
   await fc.assert(
-    fc.asyncProperty(shardsOf, size, size, fc.boolean(), async (all, scan, pageSize, resumes) => {
+    fc.property(shardsOf, size, size, fc.boolean(), async (all, scan, pageSize, resumes) => {
       const matches = all.map((shard, number) => {
         let ms = 0
         return shard.flatMap((gap, i) => {
@@ -180,7 +180,7 @@ test('shards are merged newest first, and each page can be resumed without a gap
       }
 
       const read: StoredEvent[] = []
-      for (let pages = open(); ; ) {
+      for (let pages = open(); ;) {
         const { events, next }: EventsPage = (await pages.next()).value!
         expect(events.length).toBeLessThanOrEqual(pageSize)
         read.push(...events)

@@ -51,7 +51,7 @@ test('each match has its neighbours, and no event is printed twice', async () =>
   let topics = 0
 
   await fc.assert(
-    fc.asyncProperty(events, fc.integer({ min: 1, max: 3 }), async (all, count) => {
+    fc.property(events, fc.integer({ min: 1, max: 3 }), async (all, count) => {
       expect(await printed(node, `t${topics++}`, all, count)).toEqual(expected(all, count))
     }),
     { numRuns: 40 },

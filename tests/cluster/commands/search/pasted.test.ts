@@ -53,7 +53,7 @@ const spelled = (payload, place) =>
 
 async function positionsFor(node, q: string): Promise<number[]> {
   const positions = []
-  for (let after = '0'; after !== null; ) {
+  for (let after = '0'; after !== null;) {
     const { body } = await node.request(
       `/events?${new URLSearchParams({ q, after, limit: '1000' })}`,
     )
@@ -82,10 +82,10 @@ test.each([
 
 test.each([
   ['line', () => logLines().map((line) => JSON.stringify({ line }))],
-  ['JSON payload', () => fc.sample(fc.oneof(object, record), COUNT).map(spelled)],
+  ['JSON payload', () => fc.sample(fc.oneof(object, record).map(spelled), { numRuns: COUNT })],
 ])('each %s finds itself', async (kind, all) => {
   const node = await startNode()
-  const events = all().map(
+  const events = (await all()).map(
     (json, i) => `{"topic":"logs.a","event_id":"${i}","source":"web-1","payload":${json}}`,
   )
   await node.publish(`[${events}]`)

@@ -129,7 +129,7 @@ const histories = fc.record({
 test('each line is stored once, or its file is named', async () => {
   const holds = async (history: History) => void expect((await play(history)).breaches).toEqual([])
 
-  await fc.assert(fc.asyncProperty(histories, holds), { numRuns: volume(40, 1_000) })
+  await fc.assert(fc.property(histories, holds), { numRuns: volume(40, 1_000) })
 }, 1_200_000)
 
 test('with a folder, lines with times need no warning', async () => {
@@ -139,7 +139,7 @@ test('with a folder, lines with times need no warning', async () => {
     expect([...warnings.filter((text) => !text.includes('job.log')), ...breaches]).toEqual([])
   }
 
-  await fc.assert(fc.asyncProperty(histories, holds), { numRuns: volume(15, 500) })
+  await fc.assert(fc.property(histories, holds), { numRuns: volume(15, 500) })
 }, 1_200_000)
 
 function withoutWarning(name: keyof typeof WARNINGS): void {

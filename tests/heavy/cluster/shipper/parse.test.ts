@@ -264,7 +264,7 @@ test('each line is in exactly one event, with two commands that stop, fail and a
   })
   let count = 0
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(fc.array(run, { minLength: 1, maxLength: 2 }), { maxLength: 3 }),
       async (rounds) => {
         const topic = `t${++count}`

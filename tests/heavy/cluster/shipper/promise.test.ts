@@ -257,7 +257,7 @@ const histories = fc.record({
 test('no line is lost in silence, and one is doubled only where the promise ends', async () => {
   const holds = async (history: History) => void expect(await breachesOf(history)).toEqual([])
 
-  await fc.assert(fc.asyncProperty(histories, holds), { numRuns: volume(15, 1_000) })
+  await fc.assert(fc.property(histories, holds), { numRuns: volume(15, 1_000) })
 }, 1_200_000)
 
 const ofApp = (...names: Act[0][]): Act[] => names.map((name) => [name, 'app.log', true])

@@ -137,7 +137,7 @@ async function play({ runs, paths, endsWithShip, source, ...program }, erases = 
   return { ...last, stored: stored.sort(), written: written.sort() }
 }
 
-const property = fc.asyncProperty(history, async (given) => {
+const property = fc.property(history, async (given) => {
   const { stored, written, errors, notes } = await play(given)
 
   expect(stored).toEqual(written)
@@ -158,7 +158,7 @@ test('with a source, which `ship` puts into the ids, each line is in exactly one
     expect(stored).toEqual(written)
   }
 
-  await fc.assert(fc.asyncProperty(history, holds), { numRuns: volume(30, 1_000) })
+  await fc.assert(fc.property(history, holds), { numRuns: volume(30, 1_000) })
 }, 1_200_000)
 
 test('no erased line comes back, and no record is left out', async () => {
@@ -173,7 +173,7 @@ test('no erased line comes back, and no record is left out', async () => {
     expect(stored.filter(isFrame)).toEqual([...new Set(stored.filter(isFrame))])
   }
 
-  await fc.assert(fc.asyncProperty(history, holds), { numRuns: volume(30, 1_000) })
+  await fc.assert(fc.property(history, holds), { numRuns: volume(30, 1_000) })
 }, 1_200_000)
 
 test('after a power cut has taken the tail of a file, any commands store what release 0.5 stores', async () => {
@@ -198,7 +198,7 @@ test('after a power cut has taken the tail of a file, any commands store what re
   const agrees = async (rounds) =>
     void expect(await storedBy(rounds, present)).toEqual(await storedBy(rounds, released))
 
-  await fc.assert(fc.asyncProperty(fc.array(round, { minLength: 3, maxLength: 5 }), agrees), {
+  await fc.assert(fc.property(fc.array(round, { minLength: 3, maxLength: 5 }), agrees), {
     numRuns: volume(10, 300),
   })
 })
@@ -221,13 +221,9 @@ test.each(Object.keys(PLANTS))(
     const planted = PLANTS[bug]()
     onTestFinished(() => planted.mockRestore())
 
-    const { errorInstance } = await fc.check(property, {
-      seed: 1,
-      numRuns: 200,
-      endOnFailure: true,
-    })
+    const found = fc.assert(property, { seed: 1, numRuns: 200, endOnFailure: true })
 
-    expect(errorInstance?.name).toBe('AssertionError')
+    await expect(found).rejects.toHaveProperty('cause.name', 'AssertionError')
   },
   300_000,
 )

@@ -355,8 +355,8 @@ describe('fuzzed', () => {
       return { request, plain: pairs.map(([, plain]) => plain) }
     })
 
-  test('any value arrives as its plain JSON, the same in both encodings', () => {
-    fc.assert(
+  test('any value arrives as its plain JSON, the same in both encodings', async () => {
+    await fc.assert(
       fc.property(drawn, ({ request, plain }) => {
         const [one, other] = ENCODINGS.map((each) => read(encode(request, each), each))
         const withoutIds = ({ events }: NonNullable<typeof one>) =>
@@ -369,32 +369,35 @@ describe('fuzzed', () => {
     )
   })
 
-  test.each(ENCODINGS)('damaged %s gives valid events or a 400, and no other error', (encoding) => {
-    const edits = fc.array(fc.tuple(fc.nat(), fc.nat(2), fc.uint8Array({ maxLength: 2 })), {
-      minLength: 1,
-      maxLength: 3,
-    })
-    fc.assert(
-      fc.property(drawn, edits, ({ request }, edits) => {
-        let body = encode(request, encoding)
-        for (const [place, removed, added] of edits) {
-          const at = place % (body.length + 1)
-          body = Buffer.concat([body.subarray(0, at), added, body.subarray(at + removed)])
-        }
-        try {
-          read(body, encoding)
-        } catch (error) {
-          expect(error).toBeInstanceOf(SekaliError)
-          // An error of the reader of /publish would mean that we have written a bad event.
-          expect(error).toMatchObject({
-            status: 400,
-            message: expect.stringMatching(/^the body is/),
-          })
-        }
-      }),
-      { numRuns: Number(process.env.FC_RUNS ?? 500) },
-    )
-  })
+  test.each(ENCODINGS)(
+    'damaged %s gives valid events or a 400, and no other error',
+    async (encoding) => {
+      const edits = fc.array(fc.tuple(fc.nat(), fc.nat(2), fc.uint8Array({ maxLength: 2 })), {
+        minLength: 1,
+        maxLength: 3,
+      })
+      await fc.assert(
+        fc.property(drawn, edits, ({ request }, edits) => {
+          let body = encode(request, encoding)
+          for (const [place, removed, added] of edits) {
+            const at = place % (body.length + 1)
+            body = Buffer.concat([body.subarray(0, at), added, body.subarray(at + removed)])
+          }
+          try {
+            read(body, encoding)
+          } catch (error) {
+            expect(error).toBeInstanceOf(SekaliError)
+            // An error of the reader of /publish would mean that we have written a bad event.
+            expect(error).toMatchObject({
+              status: 400,
+              message: expect.stringMatching(/^the body is/),
+            })
+          }
+        }),
+        { numRuns: Number(process.env.FC_RUNS ?? 500) },
+      )
+    },
+  )
 })
 
 test('lines that are decoded in parts give the same events as those that are decoded at once', () => {

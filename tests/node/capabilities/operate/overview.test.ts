@@ -200,7 +200,7 @@ describe('digests', () => {
       n2.view.gossip.hear('n1', Buffer.from(JSON.stringify({ ...said, digest: 'f'.repeat(32) })))
       expect((await rowOf(n2, 'n1')).digest_check).toMatchObject({
         verdict: 'differs',
-        index: 1 + time,
+        index: said.applied_index,
       })
     }
 

@@ -184,7 +184,7 @@ describe.for([{ fair: true }, { order: 'source' }, { order: 'topic' }, {}])(
       const jobs = await withBacklog()
       expect(idsOf(await get(jobs, 'messages?state=waiting&limit=1000&source='))).toBe('1')
 
-      for (let after = 0; after !== null; ) {
+      for (let after = 0; after !== null;) {
         const page = await get(jobs, `messages?state=waiting&source=a&limit=700&after=${after}`)
         const positions = page.messages.map(({ position }) => position)
         if (positions.length > 0)

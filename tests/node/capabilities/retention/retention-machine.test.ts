@@ -108,7 +108,7 @@ describe('when the voters change', () => {
     expect(forgotten()).toEqual([0, 0])
   })
 
-  test('a majority of the new voters is needed, and enough', () => {
+  test('a majority of the new voters is needed, and enough', async () => {
     const voters = fc.subarray(['n1', 'n2', 'n3', 'n4', 'n5'], { minLength: 1 })
     const ballot = fc.record({
       node: fc.constantFrom(...THREE, 'n4', 'n5'),
@@ -135,7 +135,7 @@ describe('when the voters change', () => {
         expect(forgotten()).toEqual([cut, cut])
       }
     })
-    fc.assert(property, { numRuns: 30 })
+    await fc.assert(property, { numRuns: 30 })
   })
 
   test('no record stays without rules, and none is written below log format 4', () => {
@@ -226,7 +226,7 @@ test('only the votes of present members count', () => {
 
 test('records that log format 2 has filled leave room for erasures and rules in format 3', () => {
   begin(3_000, 2)
-  for (let at = 1; trial.ask({ type: 'forgetEvents', positions: [at] }) === null; ) at += 1
+  for (let at = 1; trial.ask({ type: 'forgetEvents', positions: [at] }) === null;) at += 1
   expect(set({ topic: 'a', maxAgeSec: 60 })).toBeInstanceOf(Refusal)
 
   trial.raise(3)

@@ -45,7 +45,7 @@ async function halfRebuilt() {
     const machine = await open(store)
     if (end === 2) await machine.empty()
     else expect(await machine.resumeRebuild()).toBe(true)
-    for (let at = await machine.beginInstall(offer); at < end; )
+    for (let at = await machine.beginInstall(offer); at < end;)
       at = await machine.installChunk((await leader.machine.readChunk(offer, at, 1)).data)
     await machine.close()
   }

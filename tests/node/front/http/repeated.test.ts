@@ -111,7 +111,7 @@ test('however the bytes are cut, each request gets its own answer, in order', as
   const { port, calls } = await echo()
 
   await fc.assert(
-    fc.asyncProperty(fc.array(sending, { minLength: 1, maxLength: 15 }), async (sendings) => {
+    fc.property(fc.array(sending, { minLength: 1, maxLength: 15 }), async (sendings) => {
       const wire = new Wire(port)
       const answers = sendings.map(({ path, body }, place) => `<${path} ${place}:${body}>`)
       let joined = ''

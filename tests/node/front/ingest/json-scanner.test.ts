@@ -123,8 +123,8 @@ const mutated = fc
   .filter((text) => text.isWellFormed() && fitForReference(text))
 
 describe('against JSON.parse', () => {
-  test('every JSON text is taken and understood alike', () => {
-    fc.assert(
+  test('every JSON text is taken and understood alike', async () => {
+    await fc.assert(
       fc.property(jsonText.filter(fitForReference), (text) => {
         expect(scan(text)?.canonical).toBe(canonical(JSON.parse(text)))
       }),
@@ -132,8 +132,8 @@ describe('against JSON.parse', () => {
     )
   })
 
-  test('every string is taken and understood alike', () => {
-    fc.assert(
+  test('every string is taken and understood alike', async () => {
+    await fc.assert(
       fc.property(string, (text) => {
         expect(scan(text)?.canonical).toBe(JSON.stringify(JSON.parse(text)))
       }),
@@ -141,8 +141,8 @@ describe('against JSON.parse', () => {
     )
   })
 
-  test('what it refuses is refused, what it takes is taken', () => {
-    fc.assert(
+  test('what it refuses is refused, what it takes is taken', async () => {
+    await fc.assert(
       fc.property(mutated, (text) => {
         const value = parsed(text)
 
@@ -152,9 +152,9 @@ describe('against JSON.parse', () => {
     )
   })
 
-  test('half a surrogate pair is noticed, wherever it stands', () => {
+  test('half a surrogate pair is noticed, wherever it stands', async () => {
     const unit = fc.constantFrom('\\ud83d', '\\ude00', '\\uD800', '\\uDFFF', 'a', '\\u0061', '\\n')
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(unit, { maxLength: 6 }), (units) => {
         const text = `"${units.join('')}"`
 

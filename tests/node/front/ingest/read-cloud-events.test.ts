@@ -68,8 +68,8 @@ const attributesOf = ({ id, source, extensions }: AnyEvent) => ({
 const textOf = (event: AnyEvent, space?: number) =>
   JSON.stringify({ ...attributesOf(event), data: event.data }, null, space)
 
-test('the text that is stored is the text that was sent, alone or in a batch', () =>
-  fc.assert(
+test('the text that is stored is the text that was sent, alone or in a batch', async () =>
+  await fc.assert(
     fc.property(fc.array(anyEvent, { maxLength: 4 }), (events) => {
       const texts = events.map((event) => textOf(event))
 
@@ -84,8 +84,8 @@ test('the text that is stored is the text that was sent, alone or in a batch', (
     { numRuns },
   ))
 
-test('line breaks between tokens become blanks, and nothing else changes', () =>
-  fc.assert(
+test('line breaks between tokens become blanks, and nothing else changes', async () =>
+  await fc.assert(
     fc.property(anyEvent, (event) => {
       const sent = textOf(event, 2)
 
@@ -97,8 +97,8 @@ test('line breaks between tokens become blanks, and nothing else changes', () =>
     { numRuns },
   ))
 
-test('binary is the same event as structured, and its order is none', () =>
-  fc.assert(
+test('binary is the same event as structured, and its order is none', async () =>
+  await fc.assert(
     fc.property(anyEvent, fc.boolean(), (event, reversed) => {
       const attributes = Object.entries(attributesOf(event)).map(
         ([name, value]) => [name, String(value)] as const,
@@ -121,8 +121,8 @@ test('binary is the same event as structured, and its order is none', () =>
     { numRuns },
   ))
 
-test('other data is another content', () =>
-  fc.assert(
+test('other data is another content', async () =>
+  await fc.assert(
     fc.property(anyEvent, anyData, (event, data) => {
       fc.pre(canonical(data) !== canonical(event.data))
       const [one] = storedOf(structured(textOf(event)))
@@ -133,8 +133,8 @@ test('other data is another content', () =>
     { numRuns },
   ))
 
-test('bytes of data come back, whatever they are', () =>
-  fc.assert(
+test('bytes of data come back, whatever they are', async () =>
+  await fc.assert(
     fc.property(fc.uint8Array({ minLength: 1, maxLength: 300 }), (bytes) => {
       const attributes = Object.entries({ specversion: '1.0', id: '1', source: 's', type: 'a' })
 
@@ -148,8 +148,8 @@ test('bytes of data come back, whatever they are', () =>
     { numRuns },
   ))
 
-test('damaged bytes are an event or a SekaliError, in every mode', () =>
-  fc.assert(
+test('damaged bytes are an event or a SekaliError, in every mode', async () =>
+  await fc.assert(
     fc.property(anyEvent, fc.nat(), fc.nat(255), fc.boolean(), (event, at, byte, cut) => {
       const text = Buffer.from(`[${textOf(event)}]`)
       text[at % text.length] = byte

@@ -317,7 +317,7 @@ describe('the fingerprint', () => {
   })
 })
 
-test('any batch of valid events comes through unchanged', () => {
+test('any batch of valid events comes through unchanged', async () => {
   const name = fc
     .string({ unit: 'grapheme', minLength: 1, maxLength: 20 })
     .filter((text) => !/[./*>]/.test(text))
@@ -331,7 +331,7 @@ test('any batch of valid events comes through unchanged', () => {
     },
     { requiredKeys: ['topic', 'event_id'] },
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(event, { minLength: 1, maxLength: 5 }), fc.boolean(), (sent, lines) => {
       const body = lines ? sent.map((e) => JSON.stringify(e)).join('\n') : JSON.stringify(sent)
       const expected = sent.map(({ payload = {}, source = '', ...rest }) => ({
@@ -347,7 +347,7 @@ test('any batch of valid events comes through unchanged', () => {
   )
 })
 
-test('whatever bytes come, the answer is a batch or a SekaliError', () => {
+test('whatever bytes come, the answer is a batch or a SekaliError', async () => {
   const seeds = [
     A1,
     `[${A1},${A2}]`,
@@ -356,7 +356,7 @@ test('whatever bytes come, the answer is a batch or a SekaliError', () => {
   ]
   const change = fc.record({ at: fc.nat(), byte: fc.nat(255), gone: fc.nat(3) })
   const format = fc.constantFrom<PublishOptions['format']>('json', 'ndjson')
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom(...seeds),
       fc.array(change, { maxLength: 4 }),

@@ -65,7 +65,7 @@ test.each(['asc', 'desc'] as const)(
     }))
     const found: number[] = []
 
-    for (let after: number | null | undefined; after !== null; ) {
+    for (let after: number | null | undefined; after !== null;) {
       const page = await machine.page({ where: ['odd:1'], limit: 3, order, after })
       found.push(...page.events.map((json) => JSON.parse(String(json)).position))
       after = page.next

@@ -11,7 +11,7 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.constant(Number.NaN) },
 )
 
-test('each stretch has its times and their exact bounds, in whichever order they are read', () => {
+test('each stretch has its times and their exact bounds, in whichever order they are read', async () => {
   const holds = (steps) => {
     let ms = Date.UTC(2026, 0, 1)
     const given = steps.map((one) => {
@@ -33,5 +33,5 @@ test('each stretch has its times and their exact bounds, in whichever order they
   }
 
   const steps = fc.array(step, { minLength: 1, maxLength: 900, size: 'max' })
-  fc.assert(fc.property(steps, holds), { numRuns: 60 })
+  await fc.assert(fc.property(steps, holds), { numRuns: 60 })
 })

@@ -125,9 +125,9 @@ const patterns = fc.oneof(
   fc.constant('**'),
 )
 
-test('the index finds what a comparison with every erasure finds', () =>
-  fc.assert(
-    fc.asyncProperty(
+test('the index finds what a comparison with every erasure finds', async () =>
+  await fc.assert(
+    fc.property(
       fc.array(fc.tuple(patterns, fc.integer({ min: 1, max: 99 }))),
       patterns,
       async (erased, text) => {
@@ -195,7 +195,7 @@ test.each(
     const options = phase === 'resumable' ? { unsavedBytesMax: 1 } : {}
     const { machine, store } = await ForgettingNode.open(undefined, null, [], options)
     const offer = former.machine.offer()
-    for (let at = await machine.beginInstall(offer); !machine.installComplete(); )
+    for (let at = await machine.beginInstall(offer); !machine.installComplete();)
       at = await machine.installChunk((await former.machine.readChunk(offer, at, 100)).data)
     if (phase === 'verified') await machine.verifyInstall()
 

@@ -174,9 +174,9 @@ describe('what is not one', () => {
     )
   })
 
-  test('with any bytes changed it is walked to its end, or refused', () => {
+  test('with any bytes changed it is walked to its end, or refused', async () => {
     const change = fc.tuple(fc.nat(COMMAND.length - 1), fc.nat(255))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(change, { minLength: 1, maxLength: 4 }), (changes) => {
         const bytes = Uint8Array.from(COMMAND)
         for (const [at, byte] of changes) bytes[at] = byte

@@ -100,7 +100,7 @@ export class ForgettingNode {
   async installFrom({ machine: sender, log }: ForgettingNode, chunkBytes = 100): Promise<boolean> {
     const { machine } = this
     const offer = sender.offer()
-    for (let at = await machine.beginInstall(offer); !machine.installComplete(); ) {
+    for (let at = await machine.beginInstall(offer); !machine.installComplete();) {
       const { data } = await sender.readChunk(offer, at, chunkBytes)
       const reached = await machine.installChunk(data)
       at = reached === at ? await machine.beginInstall(offer) : reached

@@ -10,8 +10,8 @@ const anyKey = fc
   .uint8Array({ maxLength: 4, max: 3 })
   .map((key) => ({ key, hash: -(key.length % 2) }))
 
-test('it finds the last value of each key, as a Map does, also if their hashes are equal', () =>
-  fc.assert(
+test('it finds the last value of each key, as a Map does, also if their hashes are equal', async () =>
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(anyKey, fc.uint8Array({ maxLength: 66 })), { size: 'large' }),
       (pairs) => {
@@ -42,8 +42,8 @@ test('it drops old ids, but only when it is told that they are stored', () => {
   expect(kept()).toEqual(ids.slice(200))
 })
 
-test('a list gives equal keys the same number, and different keys different ones', () =>
-  fc.assert(
+test('a list gives equal keys the same number, and different keys different ones', async () =>
+  await fc.assert(
     fc.property(fc.array(anyKey), (ids) => {
       const list = new KeyList()
       const different = [...new Set(ids.map(({ key }) => String(key)))]

@@ -56,7 +56,7 @@ test.each([
 test.each([Buffer.from('a'), ANY_TOPIC])('a key of the schedule is missing: %#', async (topic) => {
   const run_at = '2030-01-01T00:00:00Z'
   const entries = logOf([[{ topic: 'a', event_id: 'later', run_at }]], 3)
-  for (const event = openCommand(entries[0].data); event.next(); )
+  for (const event = openCommand(entries[0].data); event.next();)
     event.bytes[event.start + KEY_SPACE_AT] |= IS_DEFERRED
   await machine.apply(entries)
   await machine.stored()

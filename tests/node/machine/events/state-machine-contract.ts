@@ -609,7 +609,7 @@ export function stateMachineContract(name: string, makeWorld: () => Promise<Stor
       test('a block holds all that stands behind a position, value by value', async () => {
         const positions: number[] = []
         let after = 2
-        for (let block = await machine.block(after, 1); block !== null; ) {
+        for (let block = await machine.block(after, 1); block !== null;) {
           for (const { cursor, position } of block.events()) {
             positions.push(position)
             expect(JSON.parse(Buffer.from(eventJson(cursor, position)).toString())).toMatchObject({

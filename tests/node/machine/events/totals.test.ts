@@ -17,9 +17,9 @@ const limb = fc.integer({ min: 0, max: 2 ** 32 - 1 })
 const anySum: fc.Arbitrary<DigestSum> = fc.tuple(limb, limb, limb, limb)
 const count = fc.integer({ min: 0, max: 2 ** 48 - 1 })
 
-test('a contribution is a hash of position and value, added modulo 2^128', () => {
+test('a contribution is a hash of position and value, added modulo 2^128', async () => {
   const large = fc.integer({ min: 16_000, max: 17_000 }).map((size) => Buffer.alloc(size, 'abc'))
-  fc.assert(
+  await fc.assert(
     fc.property(anySum, count, fc.oneof(fc.uint8Array(), large), (sum, position, value) => {
       fc.pre(value[0] !== 5) // a stripped value brings its contribution with it
       const key = Buffer.from(`65${position.toString(16).padStart(12, '0')}`, 'hex')
@@ -43,7 +43,7 @@ test('the order of contributions does not matter', () => {
   )
 })
 
-test('totals come back as they were written', () => {
+test('totals come back as they were written', async () => {
   const anyTotals = fc.record({
     position: count,
     duplicates: count,
@@ -51,7 +51,7 @@ test('totals come back as they were written', () => {
     topics: count,
     digest: anySum,
   })
-  fc.assert(
+  await fc.assert(
     fc.property(anyTotals, (totals) => {
       expect(decodeTotals(encodeTotals(totals))).toEqual(totals)
     }),

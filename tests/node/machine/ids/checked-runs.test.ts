@@ -27,7 +27,7 @@ async function opened(format?) {
   return node
 }
 
-test('any members survive their encoding', () => {
+test('any members survive their encoding', async () => {
   const member = fc
     .tuple(fc.nat(3), fc.constantFrom(0, 7, 2 ** 32 - 1))
     .map(([n, check]) => n * 2 ** 32 + check)
@@ -36,7 +36,7 @@ test('any members survive their encoding', () => {
     fc.integer({ min: 1, max: 2 ** 48 - 1 }),
   )
 
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(member, position)), (pairs) => {
       expect(checkedMembersIn(checkedExtentsOf(new Map(pairs)))).toEqual(new Map(pairs))
     }),

@@ -124,7 +124,7 @@ describe('a request', () => {
   })
 })
 
-test('digest, bytes and count depend on the records alone, not on how they came about', () => {
+test('digest, bytes and count depend on the records alone, not on how they came about', async () => {
   // A record is stored by JSON.stringify, which writes -0 as 0.
   const json = fc.jsonValue().map((value) => JSON.parse(JSON.stringify(value)))
   const change = fc.record({
@@ -134,7 +134,7 @@ test('digest, bytes and count depend on the records alone, not on how they came 
       nil: undefined,
     }),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change), (changes) => {
       const store = new RecordStore({ it: { bytesMax: 1_000_000 }, other: { bytesMax: 10 } })
       for (const { key, value, due } of changes) {

@@ -68,7 +68,7 @@ export class Trial<Op, Answer, Value> {
 
   /** Clock entries come until so much time has passed. */
   pass(ms: number): void {
-    for (let passed = 0; passed < ms; ) {
+    for (let passed = 0; passed < ms;) {
       const elapsedMs = Math.min(CLOCK_ENTRY_MS, ms - passed)
       passed += elapsedMs
       const wallMs = this.now.wall + elapsedMs

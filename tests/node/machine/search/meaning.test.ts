@@ -34,12 +34,12 @@ describe('the second try', () => {
     ])
   })
 
-  test('finds each field and each line of JSON that the explorer shows, also if it is cut short', () => {
+  test('finds each field and each line of JSON that the explorer shows, also if it is cut short', async () => {
     const unit = fc.constantFrom(...'au01 .:="\\/,[]{}\n\0é😀\xa0', red('x'))
     const text = fc.string({ unit, maxLength: 6 })
     const payloads = fc.object({ key: text, values: [text, fc.integer()], maxDepth: 2, maxKeys: 3 })
 
-    fc.assert(
+    await fc.assert(
       fc.property(payloads, fc.integer({ min: 1, max: 40 }), (payload, max) => {
         const finds = finderOf(payload)
         const shown = [
@@ -132,10 +132,10 @@ describe('colour codes', () => {
     expect(previewOf({ payload }, soughtBy('')).message).toBe('payment failed')
   })
 
-  test('are the same in bytes as in strings', () => {
+  test('are the same in bytes as in strings', async () => {
     const unit = fc.constantFrom(...'\x1b\\[1;:mKé', '\x1b[', '\\u001b[', '\\u001B[')
 
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ unit }), (text) => {
         const json = Buffer.from(JSON.stringify(text))
         const out = Buffer.alloc(json.length, 'm')

@@ -27,9 +27,9 @@ const { object: payloads } = fc.letrec((tie) => ({
   ),
 }))
 
-test('both readings are equal', () => {
+test('both readings are equal', async () => {
   const found = new Set()
-  fc.assert(
+  await fc.assert(
     fc.property(payloads, fc.constantFrom('', 'a'), (json, source) => {
       const event = Buffer.from(
         `{"topic":"a","event_id":"1","source":"${source}","payload":${json}}`,

@@ -164,7 +164,8 @@ test('groups, sums, percentiles and patterns equal a naive reading', {
   }))
   for (const { api } of nodes) api.access.replace(readClients(JSON.stringify({ clients })))
   const [all, web] = ['all', 'web'].map((token) => clientOf({ shards, token }))
-  let events = fc.sample(drawnEvent, 6_400).map((event, id) => ({ ...event, event_id: `${id}` }))
+  const drawn = await fc.sample(drawnEvent, { numRuns: 6_400 })
+  let events = drawn.map((event, id) => ({ ...event, event_id: `${id}` }))
   const buildColumns = async () => {
     for (const { machine } of nodes) {
       while (await machine.maintenance.pack());
@@ -173,7 +174,7 @@ test('groups, sums, percentiles and patterns equal a naive reading', {
   }
   const check = () =>
     fc.assert(
-      fc.asyncProperty(drawnQuery, (query) =>
+      fc.property(drawnQuery, (query) =>
         compare(query.topic === '*.web' ? web : all, events, query),
       ),
       { numRuns: volume(25, 300) },

@@ -151,9 +151,9 @@ test('the events keep their text, and the name of the list may be escaped', () =
   expect(partsOf(`\ufeff {"\\u00e9" :\r\n[ ${parts.join(' ,\n')} ]}\n`, 'é')).toEqual(parts)
 })
 
-test('any list is split as JSON.parse reads it', () => {
+test('any list is split as JSON.parse reads it', async () => {
   const lists = fc.array(fc.jsonValue({ stringUnit: 'binary' }))
-  fc.assert(
+  await fc.assert(
     fc.property(lists, fc.nat(2), (list, indent) => {
       const text = JSON.stringify(list, null, indent)
       expect(partsOf(text, '.').map((part) => JSON.parse(part))).toEqual(JSON.parse(text))

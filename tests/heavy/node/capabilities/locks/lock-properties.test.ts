@@ -50,8 +50,8 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.record({ type: fc.constant('pass' as const), ms: fc.nat(7_000) }) },
 )
 
-test('after any requests, all rules of locks hold', () => {
-  fc.assert(
+test('after any requests, all rules of locks hold', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 10, maxLength: 60 }), (steps) => {
       const story = new Story()
       for (const one of steps) story.go(one)

@@ -172,7 +172,7 @@ test('a store that is deleted there comes back without the expired ids', async (
   const offer = leader.machine.offer()
 
   await machine.empty()
-  for (let at = await machine.beginInstall(offer); !machine.installComplete(); ) {
+  for (let at = await machine.beginInstall(offer); !machine.installComplete();) {
     at = await machine.installChunk((await leader.machine.readChunk(offer, at, 1_000_000)).data)
   }
   expect(await machine.verifyInstall()).toBe(true)

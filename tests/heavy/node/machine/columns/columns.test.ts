@@ -96,7 +96,7 @@ const aggregation = fc.record({
   mask: fc.boolean(),
 })
 
-test('for any events, columns select and count what the events do', () => {
+test('for any events, columns select and count what the events do', async () => {
   const seen = { sure: 0, unsure: 0, patterns: 0 }
   const events = fc.array(event, { minLength: 10, maxLength: 30 })
   const asked = fc.array(fc.tuple(filters, aggregation, tenthsOfMs), {
@@ -130,7 +130,7 @@ test('for any events, columns select and count what the events do', () => {
       }
     },
   )
-  fc.assert(property, { numRuns: Number(process.env.SEARCH_RUNS ?? 100) })
+  await fc.assert(property, { numRuns: Number(process.env.SEARCH_RUNS ?? 100) })
 
   expect(Math.min(seen.sure / 2, seen.patterns * 10)).toBeGreaterThan(1_000)
   expect(seen.unsure).toBeGreaterThan(100)

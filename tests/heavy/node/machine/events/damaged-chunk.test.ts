@@ -24,7 +24,7 @@ async function newSender() {
       { topic: 'b', event_id, run_at: RUN_AT },
     ]
     const [entry] = logOf([events], sender.log.length + 1)
-    for (const event = openCommand(entry.data); event.next(); )
+    for (const event = openCommand(entry.data); event.next();)
       if (event.runAtMs !== null) event.bytes[event.start + KEY_SPACE_AT] |= IS_DEFERRED
     await sender.apply(entry)
   }

@@ -56,9 +56,9 @@ const survivor = (luck: readonly boolean[]) => (batch: number) => luck[batch % l
 const numRuns = 150
 
 describe('the same bytes', () => {
-  test('however entries are grouped', () =>
-    fc.assert(
-      fc.asyncProperty(anyLog, anyGroups, anyGroups, async (log, sizesA, sizesB) => {
+  test('however entries are grouped', async () =>
+    await fc.assert(
+      fc.property(anyLog, anyGroups, anyGroups, async (log, sizesA, sizesB) => {
         const entries = logOf(log)
         const a = await nodeWith(entries, sizesA)
         const b = await nodeWith(entries, sizesB)
@@ -71,9 +71,9 @@ describe('the same bytes', () => {
       { numRuns },
     ))
 
-  test('redone from any checkpoint, over any part of later batches, again and again', () =>
-    fc.assert(
-      fc.asyncProperty(
+  test('redone from any checkpoint, over any part of later batches, again and again', async () =>
+    await fc.assert(
+      fc.property(
         anyLog,
         fc.nat(),
         fc.array(fc.record({ reached: fc.nat(), luck: anyLuck, sizes: anyGroups }), {
@@ -101,9 +101,9 @@ describe('the same bytes', () => {
       { numRuns },
     ))
 
-  test('installed from a snapshot, interrupted and crashed at any chunk, beside a log that goes on', () =>
-    fc.assert(
-      fc.asyncProperty(
+  test('installed from a snapshot, interrupted and crashed at any chunk, beside a log that goes on', async () =>
+    await fc.assert(
+      fc.property(
         anyLog,
         fc.record({ own: fc.nat(), lateOwn: fc.nat(), offered: fc.nat() }),
         fc.array(
@@ -166,9 +166,9 @@ describe('the same bytes', () => {
     ))
 })
 
-test('a snapshot damaged on its way is verified only if nothing of the damage is left, and disturbs no reader', () =>
-  fc.assert(
-    fc.asyncProperty(
+test('a snapshot damaged on its way is verified only if nothing of the damage is left, and disturbs no reader', async () =>
+  await fc.assert(
+    fc.property(
       anyLog,
       fc.nat(),
       fc.record({ chunk: fc.nat(3), at: fc.nat(), bit: fc.nat(7) }),
@@ -255,9 +255,9 @@ describe('against a Map', () => {
     return { model, machine, expected, outcomes }
   }
 
-  test('outcomes, counters and every single event', () =>
-    fc.assert(
-      fc.asyncProperty(anyLog, anyGroups, async (log, sizes) => {
+  test('outcomes, counters and every single event', async () =>
+    await fc.assert(
+      fc.property(anyLog, anyGroups, async (log, sizes) => {
         const { model, machine, expected, outcomes } = await applyBoth(log, sizes)
 
         expect(outcomes.map(shown)).toEqual(expected)
@@ -294,7 +294,7 @@ describe('against a Map', () => {
     return events[0]
   }
 
-  test('pages, followed to their end, show each fitting event once and in order', () => {
+  test('pages, followed to their end, show each fitting event once and in order', async () => {
     const anyQuery: fc.Arbitrary<PageQuery> = fc.record(
       {
         limit: fc.integer({ min: 1, max: 7 }),
@@ -308,8 +308,8 @@ describe('against a Map', () => {
       },
       { requiredKeys: ['limit', 'order'] },
     )
-    return fc.assert(
-      fc.asyncProperty(anyLog, anyQuery, async (log, query) => {
+    return await fc.assert(
+      fc.property(anyLog, anyQuery, async (log, query) => {
         const { model, machine } = await applyBoth(log, [3])
         const { after, order } = query
         const fitting = model.events.filter((event) => {

@@ -29,7 +29,7 @@ beforeEach(async () => {
 
 async function receiveUpTo(position: number): Promise<void> {
   const offer = sender.machine.offer()
-  for (let at = await receiver.machine.beginInstall(offer, 'n1'); at < position; )
+  for (let at = await receiver.machine.beginInstall(offer, 'n1'); at < position;)
     at = await receiver.machine.installChunk((await sender.machine.readChunk(offer, at, 1)).data)
 }
 

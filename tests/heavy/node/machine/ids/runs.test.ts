@@ -234,12 +234,9 @@ const anyStep = fc.oneof(
 const SMALL = { runIdsMin: 2, packedAtOnceBytes: 300, filterSavedAfter: 1, sweptKeys: 1 }
 
 test('outcomes and lookups equal those of a node with a key for each id', async () => {
-  const histories = [
-    fc.array(anyStep, { minLength: 10, maxLength: 40 }),
-    fc.infiniteStream(fc.boolean()),
-  ]
+  const histories = [fc.array(anyStep, { minLength: 10, maxLength: 40 }), fc.iterator(fc.boolean())]
   await fc.assert(
-    fc.asyncProperty(...histories, async (steps, coins) => {
+    fc.property(...histories, async (steps, coins) => {
       const plain = await opened({ runIdsMin: Number.POSITIVE_INFINITY })
       let node = await opened(SMALL)
       let checkpoint = await node.record()

@@ -261,7 +261,7 @@ const filtersOf = (query) => ({ ...query, query: query.q && parseQuery(queryText
 
 async function search(node: ForgettingNode, query): Promise<number[]> {
   const found: number[] = []
-  for (let after: number | string | null | undefined; after !== null; ) {
+  for (let after: number | string | null | undefined; after !== null;) {
     const wanted = { ...filtersOf(query), ...(query.text && { query: parseQuery(query.text) }) }
     const page =
       query.sort === 'time'
@@ -337,7 +337,7 @@ test('a search equals a plain scan, and columns are those of what their position
   const seen = { matches: 0, byLanguage: 0, summaries: 0 }
   const steps = fc.array(step, { minLength: 8, maxLength: 30 })
   const queries = fc.array(fc.oneof(query, languageQuery), { minLength: 16, maxLength: 16 })
-  const property = fc.asyncProperty(steps, queries, pick, async (steps, queries, pick) => {
+  const property = fc.property(steps, queries, pick, async (steps, queries, pick) => {
     const history = new History()
     await history.open()
     for (const step of steps) await history.take(step)

@@ -28,8 +28,8 @@ const text = (name: fc.Arbitrary<string>, last: fc.Arbitrary<string>) =>
 const topic = text(fc.constantFrom('a', 'b'), fc.constantFrom('a', 'b'))
 const pattern = text(fc.constantFrom('a', 'b', '*'), fc.constantFrom('a', 'b', '*', '**', '>'))
 
-test('any filters, some of them gone again, and any topics', () =>
-  fc.assert(
+test('any filters, some of them gone again, and any topics', async () =>
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.option(pattern), fc.boolean(), fc.boolean()), { maxLength: 20 }),
       fc.array(topic, { minLength: 1, maxLength: 5 }),

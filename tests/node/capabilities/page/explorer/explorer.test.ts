@@ -77,8 +77,8 @@ describe('the intervals', () => {
   const NOON_MS = Date.parse('2026-01-31T12:00:00Z')
   const OPEN = { since: false, until: false }
 
-  test('cover any range with at most 92 bars', () => {
-    fc.assert(
+  test('cover any range with at most 92 bars', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 47 }), fc.boolean(), (power, isFixed) => {
         const untilMs = NOON_MS + 2 ** power
         const tally = new Tally(NOON_MS, untilMs, { since: isFixed, until: isFixed })

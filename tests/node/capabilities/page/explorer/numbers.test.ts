@@ -105,14 +105,14 @@ test.each([
   expect(preview(payload)).toMatchObject({ message, others: [{ path: 'ts' }] })
 })
 
-test('the status page matches rules to topics as the node does', () => {
+test('the status page matches rules to topics as the node does', async () => {
   const topics = fc.stringMatching(/^\/?([ab][./]){0,2}[ab]$/)
   const patterns = fc.stringMatching(/^\/?([ab*][./]){0,2}([ab*>]|\*\*)$/)
   const agrees = fc.property(topics, patterns, (topic, pattern) => {
     expect(hasRule(topic, [{ topic: pattern }])).toBe(new TopicPattern(pattern).matches(topic))
   })
 
-  fc.assert(agrees, { numRuns: 2_000 })
+  await fc.assert(agrees, { numRuns: 2_000 })
 })
 
 test('a percentile of any magnitude fits into its cell', () => {

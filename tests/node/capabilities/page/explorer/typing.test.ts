@@ -35,7 +35,7 @@ describe('a click', () => {
     expect(narrowed('x host:a', 'host:a', false)).toBe('x host:a')
   })
 
-  test('keeps the meaning of the rest of any query', () => {
+  test('keeps the meaning of the rest of any query', async () => {
     const unit = fc.constantFrom(
       ...'ab1  ()-"*:',
       ' OR ',
@@ -52,7 +52,7 @@ describe('a click', () => {
     const operands = (node) => (node.type === 'and' ? node.of.flatMap(operands) : [node])
     const clauses = (q: string) => operands(parseQuery(q)).map(meaning)
 
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ unit, maxLength: 9 }), (q) => {
         fc.pre(queryFault(q) === null)
         expect(clauses(toggled(q, 'z:1', false))).toEqual([...clauses(q), ...clauses('z:1')])

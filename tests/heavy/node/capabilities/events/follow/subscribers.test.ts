@@ -298,7 +298,7 @@ describe('what one is given', () => {
       fc.record({ type: fc.constant('turn' as const) }),
     )
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 60 }), async (steps) => {
+      fc.property(fc.array(step, { minLength: 10, maxLength: 60 }), async (steps) => {
         node = await startNode({ limits: { subscribersMax: 1_000 } })
         const published: string[] = []
         const readers: { reader: Reader; pattern: string | null; after: number | null }[] = []

@@ -119,7 +119,7 @@ test('a page by time holds about a megabyte, and the next ones have the rest', a
   )
 
   const pages = []
-  for (let after = {}; after !== null; ) {
+  for (let after = {}; after !== null;) {
     const page = await get(node, '/events', { sort: 'time', q: 'xx -y -z', ...after })
     pages.push(idsOf(page))
     after = page.body.next && { after: page.body.next }

@@ -108,18 +108,21 @@ const group = fc.record({
   maxDeliveries: fc.integer({ min: 1, max: 4 }),
 })
 
-test.each([1, 2])('after any requests, all rules of the queue hold (log format %i)', (format) => {
-  fc.assert(
-    fc.property(group, fc.array(step, { minLength: 10, maxLength: 60 }), (settings, steps) => {
-      const story = new Story(settings, format)
-      story.go({ type: 'publish', keys: ['a', null, 'b', 'a', undefined, 'a'] })
-      story.go({ type: 'stock', fromFrontier: 0, unseen: 0 })
-      for (const one of steps) story.go(one)
-      story.end()
-    }),
-    { numRuns: 100 },
-  )
-})
+test.each([1, 2])(
+  'after any requests, all rules of the queue hold (log format %i)',
+  async (format) => {
+    await fc.assert(
+      fc.property(group, fc.array(step, { minLength: 10, maxLength: 60 }), (settings, steps) => {
+        const story = new Story(settings, format)
+        story.go({ type: 'publish', keys: ['a', null, 'b', 'a', undefined, 'a'] })
+        story.go({ type: 'stock', fromFrontier: 0, unseen: 0 })
+        for (const one of steps) story.go(one)
+        story.end()
+      }),
+      { numRuns: 100 },
+    )
+  },
+)
 
 interface Given {
   readonly token: number

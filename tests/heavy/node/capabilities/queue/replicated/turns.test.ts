@@ -38,8 +38,8 @@ const settings = fc.constantFrom(
   { order: 'topic', fair: true },
 )
 
-test('a take serves the tenant with the fewest held messages, in the order of its key', () => {
-  fc.assert(
+test('a take serves the tenant with the fewest held messages, in the order of its key', async () => {
+  await fc.assert(
     fc.property(settings, fc.array(step, { minLength: 20, maxLength: 60 }), (given, steps) => {
       const story = new Story(given)
       for (const one of steps) story.go(one)
