@@ -2,12 +2,12 @@
 
 import type { StatsFs } from 'node:fs'
 
-type Blocks = Pick<StatsFs, 'bsize' | 'blocks' | 'bavail'> & { readonly frsize?: number }
+type Blocks = Pick<StatsFs, 'frsize' | 'blocks' | 'bavail'>
 
 /**
  * The counts are in units of `frsize`. Some file systems read and write in larger units, and this
- * is `bsize`. Older releases of Node.js lack `frsize`.
+ * is `bsize`.
  */
-export function spaceIn({ bsize, frsize = bsize, blocks, bavail }: Blocks) {
+export function spaceIn({ frsize, blocks, bavail }: Blocks) {
   return { freeBytes: frsize * bavail, sizeBytes: frsize * blocks }
 }

@@ -8,8 +8,7 @@ const { bundles, launchers } = require('./programs.json')
 const urlOf = (file) => pathToFileURL(file).href
 const program = process.argv[1]
 
-// An older Node.js has no hooks, and only hands over to that of the clone.
-if (registerHooks && (Object.hasOwn(bundles, program) || launchers.includes(program))) {
+if (Object.hasOwn(bundles, program) || launchers.includes(program)) {
   const urls = new Map(Object.entries(bundles).map((files) => files.map(urlOf)))
   const hooks = registerHooks({
     resolve(specifier, context, nextResolve) {

@@ -2,7 +2,6 @@
 // would never succeed on slow disks, so further calls start beside the first, and the first result wins.
 
 import { SekaliError } from '../../errors.ts'
-import { Deferred } from '../base/deferred.ts'
 import type { Call, Caller } from './caller.ts'
 import type { Span } from './span.ts'
 import { Tries } from './tries.ts'
@@ -18,7 +17,7 @@ export async function hedged<Value>(
   urgentMs: number,
 ): Promise<Value> {
   const span = parent.child()
-  const result = new Deferred<Value>()
+  const result = Promise.withResolvers<Value>()
   let running = 0
   const start = (isFirst: boolean): Tries => {
     const tries = new Tries()

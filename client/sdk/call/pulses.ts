@@ -4,7 +4,6 @@
 // call shows with a timer of its own that it still runs. Missed beats are counted, not timed, because all
 // timers are late after the program has stood still.
 
-import { Deferred } from '../base/deferred.ts'
 import type { Clock } from './ports.ts'
 import { Span } from './span.ts'
 
@@ -37,7 +36,7 @@ export class Pulses {
   /** `onVanish` runs in another request, so it may only change data. */
   begin(onVanish: () => void): Pulse {
     this.#countMissedBeats()
-    const ended = new Deferred<void>()
+    const ended = Promise.withResolvers<void>()
     const beat = (): void => {
       pulse.missedBeats = 0
       cancel = this.#clock.after(BEAT_MS, beat)

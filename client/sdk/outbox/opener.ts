@@ -1,6 +1,5 @@
 // Takes the outbox as soon as no other process has it. Until then, calls wait in their order.
 
-import { Deferred } from '../base/deferred.ts'
 import { OutboxError } from '../base/outcome.ts'
 import type { Connection } from '../call/connection.ts'
 import type { Span } from '../call/span.ts'
@@ -43,7 +42,7 @@ export class Opener {
     if (this.#isClosed && this.#attempt === null) {
       return Promise.reject(this.#failure ?? this.#inUse())
     }
-    const { promise, resolve, reject } = new Deferred<Result>()
+    const { promise, resolve, reject } = Promise.withResolvers<Result>()
     this.#waiters.add({ span, reject, begin: (file) => void use(file).then(resolve, reject) })
     this.#begin()
     return promise

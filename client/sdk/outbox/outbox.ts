@@ -3,7 +3,6 @@
 
 import { SekaliError } from '../../errors.ts'
 import { RefusedError } from '../../publisher.ts'
-import { Deferred } from '../base/deferred.ts'
 import { type EncodedEvent, withFixedTime } from '../base/encode.ts'
 import { warn } from '../base/guarded.ts'
 import { PublishError } from '../base/outcome.ts'
@@ -31,7 +30,7 @@ export class Outbox implements Keeper {
   /** By which the backlogs have skipped the events of other shards. */
   #map: ShardMap | null = null
   /** For flush(). It settles when no orphan is left, or when none is sent any more. */
-  #drained: Deferred<void> | null = null
+  #drained: PromiseWithResolvers<void> | null = null
   #failure: { readonly error: unknown } | null = null
 
   constructor(options: KeeperOptions) {
@@ -122,7 +121,7 @@ export class Outbox implements Keeper {
     await this.count()
     if (this.#orphans.size > 0 && !this.#closing.signal.aborted) {
       if (this.#failure !== null) throw this.#failure.error
-      this.#drained ??= new Deferred()
+      this.#drained ??= Promise.withResolvers()
       await this.#drained.promise
     }
     if (this.#orphans.size > 0 && this.#closing.signal.aborted) {

@@ -10,6 +10,7 @@ import './bundled-require.ts'
 import type { Dispatcher, Pool } from 'undici'
 import PoolOfClients from 'undici/lib/dispatcher/pool.js'
 import { STREAM_MEDIA_TYPE } from '../../contract/api/subscribe.ts'
+import { HTTP_1 } from './http-1.ts'
 import { Lookups } from './lookups.ts'
 import {
   type ByteStream,
@@ -69,7 +70,7 @@ export class HttpTransport implements Transport {
       const exchange = new Exchange(request, resolve, reject)
       const pool = waits ? target.waiting : target.pool
       const send = () =>
-        pool.dispatch({ origin, method, path, body, headers, ...NO_TIMEOUTS }, exchange)
+        pool.dispatch({ origin, method, path, body, headers, ...NO_TIMEOUTS, ...HTTP_1 }, exchange)
       if (lookup === null) send()
       else lookup.then(send).catch(reject)
     })
@@ -107,8 +108,7 @@ export class HttpTransport implements Transport {
     const { ca } = this.#options
     const { lookup } = this.#lookups
     const connect = { timeout: CONNECT_MS_MAX, lookup, ...(ca !== undefined && { ca }) }
-    // With HTTP/2, which a proxy may offer, one stalled connection would hold up all requests.
-    const pool = new PoolOfClients(origin, { connect, connections, allowH2: false })
+    const pool = new PoolOfClients(origin, { connect, connections, ...HTTP_1 })
     this.#pools.push(pool)
     return pool
   }

@@ -5,7 +5,6 @@
 // for the map of shards. A call that ends before that leaves its events to the outbox in the same order.
 
 import { SekaliError } from '../../errors.ts'
-import { Deferred } from '../base/deferred.ts'
 import type { EncodedEvent } from '../base/encode.ts'
 import type { Published } from '../base/outcome.ts'
 import type { Connection } from '../call/connection.ts'
@@ -122,7 +121,7 @@ export class PublishQueue {
 
   async #admit(call: PublishCall, places: readonly number[]): Promise<void> {
     const earlier = this.#admitted
-    const turn = new Deferred<void>()
+    const turn = Promise.withResolvers<void>()
     if (this.#isOrdered && this.#turns === null) this.#admitted = earlier.then(() => turn.promise)
     let sent: Promise<readonly number[]> | undefined
     try {

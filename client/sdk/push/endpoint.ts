@@ -12,6 +12,7 @@ import {
   PUSH_SECRETS_MAX,
 } from '../../contract/api/push.ts'
 import type { Clock } from '../call/ports.ts'
+import { fetchOverHttp1 } from '../platform/http-1.ts'
 import { failureText } from '../platform/transport.ts'
 import type { PushOptions } from './push-options.ts'
 
@@ -53,7 +54,7 @@ export class Endpoint {
     this.#keys = keysOf(options.secret)
     this.#headers = headersOf(options.headers ?? {})
     this.#credentials = credentialsOf(new URL(this.#url), this.#headers)
-    this.#fetch = options.fetch ?? ((url, request) => fetch(url, request))
+    this.#fetch = options.fetch ?? fetchOverHttp1
   }
 
   /** Rejects if no status came. */

@@ -17,7 +17,7 @@ export interface PushOptions extends Omit<WorkOptions, 'onError' | 'retrySeconds
   readonly headers?: Readonly<Record<string, string>>
   /** The wait after each failure of a message, plus up to a fifth. By default 5 s, 5 min, 30 min, 2 h, 5 h, 10 h, then 12 h. */
   readonly retrySeconds?: readonly number[]
-  /** Sends the requests, for a proxy or a client certificate. By default the global `fetch`. */
+  /** Sends the requests, for a proxy or a client certificate. By default the global `fetch`, over HTTP/1.1. */
   readonly fetch?: (url: string, request: RequestInit) => Promise<Response>
   /** Called after a 2xx, before the ack. */
   readonly onDelivered?: (message: PushedMessage) => void

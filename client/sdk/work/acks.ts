@@ -3,7 +3,6 @@
 
 import type { AckAnswer, AckRequest } from '../../contract/api/queue.ts'
 import { SekaliError } from '../../errors.ts'
-import { Deferred } from '../base/deferred.ts'
 import { Span } from '../call/span.ts'
 import type { Delivery } from './deliveries.ts'
 import { isNotHeld, type Membership } from './membership.ts'
@@ -28,7 +27,7 @@ interface OfConsumer {
 interface Finished {
   readonly job: Job
   readonly results: readonly Result[]
-  readonly outcome: Deferred<void>
+  readonly outcome: PromiseWithResolvers<void>
 }
 
 export class Acks {
@@ -48,7 +47,7 @@ export class Acks {
   /** Rejects if the message must go back to the queue. */
   acknowledge(job: Job, delivery: Delivery, returned: unknown): Promise<void> {
     const results = this.#results.encode(job, returned)
-    const outcome = new Deferred<void>()
+    const outcome = Promise.withResolvers<void>()
     const batch = this.#unsent.get(delivery) ?? []
     batch.push({ job, results, outcome })
     this.#unsent.set(delivery, batch)

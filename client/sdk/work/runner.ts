@@ -2,7 +2,6 @@
 // uses up neither the time limit of another, nor the lease of those that wait behind it.
 
 import { nextTurn } from '#platform'
-import { Deferred } from '../base/deferred.ts'
 import { UnparsedPayload } from '../base/payload.ts'
 import { Span } from '../call/span.ts'
 import type { Deliveries, Delivery } from './deliveries.ts'
@@ -21,7 +20,7 @@ export class Runner {
   readonly #parts: WorkerParts
   readonly #waiting: (() => void)[] = []
   #isStarting = false
-  #burst: Deferred<void> | null = null
+  #burst: PromiseWithResolvers<void> | null = null
 
   constructor(parts: WorkerParts) {
     this.#parts = parts
@@ -77,7 +76,7 @@ export class Runner {
       endMs ??= nowMs + BURST_MS
       if (nowMs < endMs) this.#waiting.shift()!()
     }
-    this.#burst = new Deferred()
+    this.#burst = Promise.withResolvers()
     await yieldTurn()
     do {
       // Turns that are queued together cost no poll for I/O each.

@@ -4,7 +4,6 @@
 // It holds at most `concurrency` messages. Each counts from `#take` until the end of `#work`.
 
 import { type AckAnswer, type Message, TAKE_MAX } from '../../contract/api/queue.ts'
-import { Deferred } from '../base/deferred.ts'
 import { Quarantine } from '../base/quarantine.ts'
 import { stopwatch } from '../locks/leases.ts'
 import { Acks, type Ask } from './acks.ts'
@@ -34,7 +33,7 @@ export class Consumer {
   #held = 0
   /** Requests in flight that can bring messages. */
   #takes = 0
-  #changed: Deferred<void> | null = null
+  #changed: PromiseWithResolvers<void> | null = null
 
   constructor(home: Home, parts: WorkerParts, runner: Runner, isAlone: boolean) {
     this.#isAlone = isAlone
@@ -156,7 +155,7 @@ export class Consumer {
   }
 
   #nextChange(): Promise<void> {
-    this.#changed = new Deferred()
+    this.#changed = Promise.withResolvers()
     return this.#changed.promise
   }
 

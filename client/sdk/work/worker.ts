@@ -2,7 +2,6 @@
 // topics in each shard.
 
 import { jobScope, noteFailure } from '#platform'
-import { Deferred } from '../base/deferred.ts'
 import type { PayloadJson } from '../base/payload.ts'
 import type { Connection } from '../call/connection.ts'
 import type { Span } from '../call/span.ts'
@@ -65,7 +64,7 @@ export class Worker implements WorkerCalls {
   readonly #stopping = new AbortController()
   readonly #interrupted = new AbortController()
   readonly #abandoned = new AbortController()
-  readonly #timeIsUp = new Deferred<void>()
+  readonly #timeIsUp = Promise.withResolvers<void>()
   #cancelTimer: (() => void) | undefined
   #failure: { readonly error: unknown } | null = null
   #ended: Promise<void> | null = null

@@ -1,7 +1,7 @@
 // Decompresses gzip and zstd. Either every byte of the input is accounted for, or the reading fails.
 //
-// Node.js alone does not guarantee that. It ignores what follows the first zstd frame, or a zero byte
-// after a gzip member. So the framing is checked here.
+// Node.js alone does not guarantee that. It ignores the first bytes of a truncated zstd frame, and what
+// follows a zero byte after a gzip member. So the framing is checked here.
 
 import type { Transform } from 'node:stream'
 import { createGunzip, createZstdDecompress, type Gunzip } from 'node:zlib'

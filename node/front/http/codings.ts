@@ -4,7 +4,7 @@
 import type { Transform } from 'node:stream'
 import zlib from 'node:zlib'
 import { SekaliError } from '../../../client/errors.ts'
-import { withWindowFor } from './zstd-frame.ts'
+import { firstFrameOf, withWindowFor } from './zstd-frame.ts'
 
 export const CODINGS = ['gzip', 'deflate', 'zstd'] as const
 export type Coding = (typeof CODINGS)[number]
@@ -38,14 +38,14 @@ export function unpacking(
   bytesMax: number,
 ): (Transform & zlib.Zlib) | null {
   const [create] = decoderOf(bytes, coding)
-  const input = coding === 'zstd' ? withWindowFor(bytes, bytesMax) : bytes
+  const input = coding === 'zstd' ? withWindowFor(firstFrameOf(bytes), bytesMax) : bytes
   return input && create().end(input)
 }
 
 /** Unpacks in this thread. Null if the result has more than `bytesMax`. */
 export function unpacked(bytes: Uint8Array, coding: Coding, bytesMax: number): Buffer | null {
   const [, decode] = decoderOf(bytes, coding)
-  const input = coding === 'zstd' ? withWindowFor(bytes, bytesMax) : bytes
+  const input = coding === 'zstd' ? withWindowFor(firstFrameOf(bytes), bytesMax) : bytes
   if (input === null) return null
   let done: { buffer: Buffer; engine: zlib.Zlib }
   try {

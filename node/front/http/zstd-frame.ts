@@ -3,12 +3,14 @@
 const MAGIC = Buffer.from([0x28, 0xb5, 0x2f, 0xfd])
 const WINDOW_AT = 5
 const WINDOW_LOG_MIN = 10
+const RLE_BLOCK = 1
 /** The decoder works a block of 128 KiB and a few chunks ahead of what it has returned. */
 const AHEAD_BYTES = 512 * 1024
 
 interface Head {
   /** Then it has no window, and the decoder allocates the whole size. */
   readonly isSingleSegment: boolean
+  readonly hasChecksum: boolean
   readonly sizeAt: number
   readonly blocksAt: number
 }
@@ -19,7 +21,7 @@ function headOf(bytes: Uint8Array): Head | null {
   const isSingleSegment = (descriptor & 0x20) !== 0
   const sizeAt = WINDOW_AT + (isSingleSegment ? 0 : 1) + [0, 1, 2, 4][descriptor & 3]!
   const blocksAt = sizeAt + [isSingleSegment ? 1 : 0, 2, 4, 8][descriptor >> 6]!
-  return { isSingleSegment, sizeAt, blocksAt }
+  return { isSingleSegment, hasChecksum: (descriptor & 0x04) !== 0, sizeAt, blocksAt }
 }
 
 /**
@@ -36,4 +38,19 @@ export function withWindowFor(bytes: Uint8Array, bytesMax: number): Uint8Array |
   const copy = Buffer.from(bytes)
   copy[WINDOW_AT] = window
   return copy
+}
+
+/**
+ * As much of the first frame as there is, and nothing if the bytes do not begin with one. The decoder
+ * would go on to further frames, whose windows nobody has checked, and ignore a stub at the end.
+ */
+export function firstFrameOf(bytes: Uint8Array): Uint8Array {
+  const head = headOf(bytes)
+  if (head === null) return bytes.subarray(0, 0)
+  for (let at = head.blocksAt; at + 3 <= bytes.length;) {
+    const header = bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16)
+    at += 3 + (((header >> 1) & 3) === RLE_BLOCK ? 1 : header >> 3)
+    if (header & 1) return bytes.subarray(0, at + (head.hasChecksum ? 4 : 0))
+  }
+  return bytes
 }

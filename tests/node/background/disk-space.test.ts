@@ -32,7 +32,6 @@ test('free blocks are counted in their own unit, not in the one for reading and 
     freeBytes: 409_600,
     sizeBytes: 4_096_000,
   })
-  expect(spaceIn({ ...blocks, bsize: 512 })).toEqual({ freeBytes: 51_200, sizeBytes: 512_000 })
 })
 
 test('without a reserve a disk is never low', () => {

@@ -172,8 +172,11 @@ class _Channel:
         self._items.put_nowait(item)
 
     async def get(self, seconds: float | None = None) -> Any:
+        if seconds is None:
+            return await self._items.get()
+        # `asyncio.timeout` would win over an item that arrives in the same turn of the loop.
+        timer = asyncio.get_running_loop().call_later(seconds, self.put, None)
         try:
-            async with asyncio.timeout(seconds):
-                return await self._items.get()
-        except TimeoutError:
-            return None
+            return await self._items.get()
+        finally:
+            timer.cancel()

@@ -7,7 +7,6 @@ from typing import Any, Concatenate
 from ._on_threads import run
 from ._queue import AsyncConsumerGroup, AsyncQueue
 from ._queue_models import MessageInfo, State
-from ._runtime import T
 
 
 def _blocking[**P, T](

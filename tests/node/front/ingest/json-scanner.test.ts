@@ -70,12 +70,6 @@ const { text: jsonText } = fc.letrec<{ text: string; value: string }>((tie) => (
   ),
 }))
 
-/**
- * JSON.parse of Node.js 24 is wrong about escaped keys once it has seen the key "\\" at the same place of another
- * object: after {"x":0,"\\\\":0} it takes {"x":0,"\\u0061":0} for the former. No such key may reach it here.
- */
-const fitForReference = (text: string): boolean => !/\\\\|\\u005c/i.test(text)
-
 /** One of them with a few characters changed, mostly no JSON any more. */
 const mutated = fc
   .tuple(
@@ -120,12 +114,12 @@ const mutated = fc
       return now.slice(0, place) + put + now.slice(place + gone)
     }, text),
   )
-  .filter((text) => text.isWellFormed() && fitForReference(text))
+  .filter((text) => text.isWellFormed())
 
 describe('against JSON.parse', () => {
   test('every JSON text is taken and understood alike', async () => {
     await fc.assert(
-      fc.property(jsonText.filter(fitForReference), (text) => {
+      fc.property(jsonText, (text) => {
         expect(scan(text)?.canonical).toBe(canonical(JSON.parse(text)))
       }),
       { numRuns: 1_000 },

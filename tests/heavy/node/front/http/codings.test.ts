@@ -39,6 +39,19 @@ describe.each([
   })
 })
 
+test('a body of zstd is one frame', () => {
+  const frame = zstdCompressSync('a')
+  const skippable = Buffer.from([0x50, 0x2a, 0x4d, 0x18, 0, 0, 0, 0])
+
+  for (const frames of [
+    [frame, frame],
+    [frame, frame.subarray(0, 3)],
+    [frame, skippable],
+    [skippable, frame],
+  ])
+    expect(() => unpacked(Buffer.concat(frames), 'zstd', 1e6)).toThrow('is not valid zstd')
+})
+
 describe('a frame of zstd gets no more memory than the limit of the body needs', () => {
   const frameOf = (...head) => Buffer.from([0x28, 0xb5, 0x2f, 0xfd, ...head, 11, 0, 0, 32])
   const post = async (body) => {
