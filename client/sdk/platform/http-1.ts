@@ -4,21 +4,28 @@
 /** An option of undici, both for a pool and for one request to an agent. */
 export const HTTP_1 = { allowH2: false }
 
-const GLOBAL_DISPATCHER = Symbol.for('undici.globalDispatcher.2')
-
-type Dispatch = (options: object, handler: unknown) => boolean
-
 interface Dispatcher {
-  compose(interceptor: (dispatch: Dispatch) => Dispatch): unknown
+  readonly isMockActive?: boolean
+  dispatch(options: object, handler: object): boolean
 }
 
-/** The global fetch(), with the proxy and the certificates that the program has set for it. */
+/** undici keeps one for each version of its interface for handlers. */
+const globalDispatcher = (version: 1 | 2): Dispatcher | undefined =>
+  Reflect.get(globalThis, Symbol.for(`undici.globalDispatcher.${version}`))
+
+/** The global fetch(), with the proxy and the certificates of the global dispatcher. */
 export function fetchOverHttp1(url: string, request: RequestInit): Promise<Response> {
   // Node.js creates its dispatcher on the first use of a class of fetch(). Other runtimes have none.
   void new Headers()
-  const global = Reflect.get(globalThis, GLOBAL_DISPATCHER) as Dispatcher | undefined
-  const dispatcher = global?.compose(
-    (dispatch) => (options, handler) => dispatch({ ...options, ...HTTP_1 }, handler),
-  )
-  return fetch(url, dispatcher ? ({ ...request, dispatcher } as RequestInit) : request)
+  const current = globalDispatcher(2)
+  if (current === undefined) return fetch(url, request)
+  const dispatcher: Dispatcher = {
+    isMockActive: current.isMockActive ?? false,
+    dispatch(options, handler) {
+      // A program may have replaced fetch() by that of undici 7, which has the older handlers.
+      const fitting = 'onRequestStart' in handler ? current : (globalDispatcher(1) ?? current)
+      return fitting.dispatch({ ...options, ...HTTP_1 }, handler)
+    },
+  }
+  return fetch(url, { ...request, dispatcher } as RequestInit)
 }

@@ -50,7 +50,8 @@ test.each([
 test('a pusher uses HTTP/1.1, with the certificates that the program has set for fetch()', async () => {
   const url = await startServer()
   const before = getGlobalDispatcher()
-  setGlobalDispatcher(newAgent())
+  const agent = newAgent()
+  setGlobalDispatcher({ dispatch: (options, handler) => agent.dispatch(options, handler) })
   onTestFinished(() => setGlobalDispatcher(before))
   const endpoint = new Endpoint({ url, secret: `whsec_${btoa('s'.repeat(32))}` })
 
