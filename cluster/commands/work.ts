@@ -18,6 +18,9 @@ import { scopeOf } from './common/shards.ts'
 import { listenForStop } from './common/signals.ts'
 import { say } from './common/terminal.ts'
 
+/** By default, systemd sends SIGTERM to all processes of a service. A command may die before this one notices its own. */
+const SIGNAL_LAG_MS = 1_000
+
 await runCommand('work', main)
 
 async function main(values: ValuesOf<'work'>): Promise<number> {
@@ -65,8 +68,8 @@ async function main(values: ValuesOf<'work'>): Promise<number> {
     begun += 1
     if (begun >= count) void worker.stop()
     const input = `${payloads.stringifyEvent(message as unknown as Event)}\n`
-    await runMessage(exec, input, signal).catch((error) => {
-      // By default, systemd sends its SIGTERM to all processes of a service.
+    await runMessage(exec, input, signal).catch(async (error) => {
+      if (error instanceof Terminated) await stop.sleep(SIGNAL_LAG_MS)
       if (!isStop(error) && !(stop.isAsked() && error instanceof Terminated)) throw error
       released += 1
       throw new Nack({ mode: 'release' })

@@ -181,14 +181,27 @@ def test_a_deploy_costs_no_failure(stage):
         assert not stage.reaches(each, state).failures
 
 
+def has_ended(pid):
+    try:
+        os.kill(pid, 0)
+    except ProcessLookupError:
+        return True
+    return False
+
+
 @pytest.mark.parametrize("kind", ["sekali work"])
-def test_a_signal_for_all_processes_costs_no_failure(stage):
+@pytest.mark.parametrize("first", ["worker", "command"])
+def test_a_signal_for_all_processes_costs_no_failure(stage, first):
     [running] = stage.publish("tell the group")
     worker = stage.start(grace_seconds=600)
     [[group]] = until(lambda: stage.said("group"))
 
-    worker.terminate()
+    if first == "worker":
+        worker.terminate()
     os.killpg(group, signal.SIGTERM)
+    if first == "command":
+        until(lambda: has_ended(group))
+        worker.terminate()
 
     assert worker.wait(PATIENCE_SECONDS) == 0
     assert not stage.reaches(running, "waiting").failures
