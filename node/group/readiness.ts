@@ -248,7 +248,8 @@ const removedText = (by: string): string =>
 export const divergedText = (peer: string): string =>
   `this node and ${peer} have different histories, so this node keeps its store and serves nothing. ` +
   'If another node was started on an old copy of its disk, this one may have the last copy of acknowledged events. ' +
-  'Keep the DATA_DIR of this node, and save it with `sekali backup --local`'
+  'Keep the DATA_DIR of this node, and save it with `sekali backup --local`. ' +
+  'Then follow "When the history has forked" in docs/operations/repair.md'
 
 const divergedWithoutStoreText = (peer: string): string =>
   `this node and ${peer} have different histories, so this node cannot copy the store that it lacks. ` +
