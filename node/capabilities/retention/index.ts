@@ -5,6 +5,7 @@ import type { Capability } from '../../front/http/capability.ts'
 import { gauge } from '../../front/metrics/family.ts'
 import { ERASURE_LOG_FORMAT } from '../../machine/erasures/erasure.ts'
 import type { Replicated } from '../../machine/records/replicated-records.ts'
+import { forgetRoutes } from './forget-routes.ts'
 import { Keeper } from './keeper.ts'
 import { Loan } from './loan.ts'
 import type { RetentionOp } from './ops.ts'
@@ -55,7 +56,7 @@ export const retention: Capability & Replicated = {
     node.backend.onMoved(() => void keeper.tick())
     storeErasuresAtOnce(node.backend)
     return {
-      routes: retentionRoutes(node, service, loan),
+      routes: retentionRoutes(node, service, loan).route('/', forgetRoutes(node, service)),
       metrics: {
         sekali_retention_rules: gauge('Rules of retention.', () => machine.rules.length),
         sekali_retention_rules_paused: gauge(

@@ -1,4 +1,4 @@
-// The HTTP routes of retention. retention-machine.ts decides what is forgotten.
+// The HTTP routes of the rules. retention-machine.ts decides what is forgotten.
 
 import { Hono } from 'hono'
 import {
@@ -6,9 +6,6 @@ import {
   type ChangeRuleResponse,
   changeRuleRequestSchema,
   changeRuleResponseSchema,
-  type ForgetAnswer,
-  forgetAnswerSchema,
-  forgetRequestSchema,
   type RetentionAnswer,
   retentionAnswerSchema,
   type SetRetentionRequest,
@@ -108,37 +105,6 @@ export function retentionRoutes(node: Node, service: RetentionService, loan: Loa
         await waitUntilFresh(node, { consistency: 'local' })
         const rules = new Map([...machine.rules, ...loan.rules].map((rule) => [rule.topic, rule]))
         return c.json<RetentionAnswer>({ rules: await listing.withSizes([...rules.values()]) })
-      },
-    )
-    .post(
-      '/forget',
-      route('forget', {
-        id: 'forget',
-        isFenced: true,
-        summary: 'Forget single events, or all events of a topic',
-        description:
-          'From now on, nobody can read these events. Their ids stay, so publishing them again gives `duplicate`. ' +
-          'This cannot be undone. You can safely repeat the request.',
-        answer: forgetAnswerSchema,
-        problems: [...WRITES, 'limit_reached', 'other_shard'],
-      }),
-      json(forgetRequestSchema, { topic: 'customers.4711' }),
-      async (c) => {
-        const { ids = [], topic } = c.req.valid('json')
-        const guard = c.get('guard')
-        if (topic !== undefined) {
-          c.get('caller').needShard(topic, 'topic')
-          const to = await node.backend.witnessed(() => service.forgetTopic(topic, guard))
-          await node.backend.events.flush()
-          return c.json<ForgetAnswer>({ topic, forgotten_to: to })
-        }
-        for (const [index, id] of ids.entries()) {
-          if ('topic' in id) c.get('caller').needShard(id.topic, 'topic', index)
-        }
-        const positions = await node.backend.witnessed(() => service.forgetEvents(ids, guard))
-        await node.backend.events.flush()
-        const results = ids.map((id, place) => ({ ...id, position: positions[place]! }))
-        return c.json<ForgetAnswer>({ results })
       },
     )
 }

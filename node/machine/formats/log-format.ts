@@ -13,6 +13,7 @@ export const RETRIES_LOG_FORMAT = 9
 export const SESSIONS_LOG_FORMAT = 10
 export const FAIR_GROUPS_LOG_FORMAT = 10
 export const QUICK_DUPLICATES_LOG_FORMAT = 10
+export const SPARED_JOBS_LOG_FORMAT = 11
 
 /**
  * Add 1 if your change writes something that older releases cannot read (see README.md).
@@ -34,5 +35,6 @@ export const QUICK_DUPLICATES_LOG_FORMAT = 10
  * - 10: every cluster has an identity. Sessions fence abandoned attempts, and the cache remembers replaced writes.
  *   Groups of the queue can be fair. In those and in ordered ones, keys take turns, and the backlog is parked.
  *   Nodes report the duplicates that they have answered without the log.
+ * - 11: rules of retention spare the jobs that a group has yet to run.
  */
-export const NEWEST_LOG_FORMAT: number = 10
+export const NEWEST_LOG_FORMAT: number = 11
