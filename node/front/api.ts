@@ -68,7 +68,7 @@ export interface Node {
   readonly wallMs: () => number
   readonly monotonicMs: () => number
   readonly random: () => number
-  readonly log: Pick<Log, 'warn' | 'error'>
+  readonly log: Pick<Log, 'warn' | 'error' | 'audit'>
 }
 
 /** The list of members that responses and streams carry after a change (http/member-news.ts). */

@@ -155,6 +155,10 @@ export class DedupStateMachine extends ReplicatedState implements EventReader {
     return this.read((position) => this.#queries.positionsOf(ids, position, mayHold))
   }
 
+  topicsAt(positions: readonly number[]): Promise<ReadonlyMap<number, string>> {
+    return this.read(() => this.#queries.topicsAt(positions))
+  }
+
   recentOriginal(event: EventCursor): number | null {
     return this.#journal.recentOriginal(event)
   }

@@ -1,11 +1,12 @@
 // Writes what happens in a node to standard output, as lines of JSON. If the same message comes
 // very often, some lines are left out. The log compares only the text of the messages. So put names
-// and other changing values into `facts`.
+// and other changing values into `facts`. Audit lines are exempt from that limit.
 
 import sonic, { type SonicBoom } from 'sonic-boom'
 import { terminalSafe } from './show-input.ts'
 
-const LOG_BUFFER_BYTES_MAX = 1024 * 1024
+/** For a reader that stalls. Only audit lines can fill it quickly, and it holds tens of thousands. */
+const LOG_BUFFER_BYTES_MAX = 16 * 1024 * 1024
 const FLUSH_TRIES_MAX = 10
 export const LOG_LINES_PER_MESSAGE = 10
 export const LOG_WINDOW_MS = 10_000
@@ -18,11 +19,15 @@ const LEVELS = { debug: 20, info: 30, warn: 40, error: 50, silent: 100 } as cons
 
 type Facts = Readonly<Record<string, string | number | boolean | null | undefined>>
 
+export type AuditFacts = Readonly<Record<string, Facts[string] | readonly unknown[]>>
+
 export interface Log {
   debug(message: string, facts?: Facts): void
   info(message: string, facts?: Facts): void
   warn(message: string, facts?: Facts): void
   error(message: string, facts?: Facts): void
+  /** Has the level `info`, but is written however often it comes, and at every level but `silent`. */
+  audit(message: string, facts: AuditFacts): void
   flush(): void
 }
 
@@ -37,21 +42,26 @@ type Output = Pick<SonicBoom, 'write' | 'flushSync'>
 
 export function createLog({ level, nodeId, monotonicMs, output = standardOutput() }: LogOptions) {
   const admit = limitByMessage(monotonicMs)
+  const write = (name: LogLevel, msg: string, facts: AuditFacts): void => {
+    const head = { level: LEVELS[name], time: new Date().toISOString(), node: nodeId }
+    output.write(`${terminalSafe(JSON.stringify({ ...head, ...facts, msg }))}\n`)
+  }
   const tell =
     (name: Exclude<LogLevel, 'silent'>) =>
     (msg: string, facts: Facts = {}): void => {
       if (LEVELS[name] < LEVELS[level]) return
       const leftOutBefore = admit(msg)
       if (leftOutBefore === null) return
-      const more = leftOutBefore === 0 ? {} : { left_out: leftOutBefore }
-      const head = { level: LEVELS[name], time: new Date().toISOString(), node: nodeId }
-      output.write(`${terminalSafe(JSON.stringify({ ...head, ...facts, ...more, msg }))}\n`)
+      write(name, msg, leftOutBefore === 0 ? facts : { ...facts, left_out: leftOutBefore })
     }
   const log: Log = {
     debug: tell('debug'),
     info: tell('info'),
     warn: tell('warn'),
     error: tell('error'),
+    audit: (msg, facts) => {
+      if (level !== 'silent') write('info', msg, facts)
+    },
     flush: () => {
       try {
         output.flushSync()

@@ -109,6 +109,8 @@ export interface TestNode {
   readonly warnings: readonly string[]
   readonly sequencer: Sequencer
   readonly clock: ManualClock
+  /** The facts of its audit lines, as JSON has them. */
+  readonly audits: readonly Record<string, unknown>[]
   /** What the app logged as its own faults. */
   readonly faults: readonly string[]
   request(path: string, init?: RequestInit): Promise<Reply>
@@ -218,7 +220,9 @@ async function startNodeIn(
   })
   view.gossip.attach('health', backend.health)
   clock.onAdvance(() => view.tick())
+  const audits: Record<string, unknown>[] = []
   const log: Node['log'] = {
+    audit: (_, facts) => void audits.push(JSON.parse(JSON.stringify(facts))),
     warn: (cause, facts) => void warnings.push(`${cause}: ${JSON.stringify(facts)}`),
     error: (cause, facts) => void faults.push(`${cause}: ${JSON.stringify(facts)}`),
   }
@@ -308,6 +312,7 @@ async function startNodeIn(
     warnings,
     sequencer,
     clock,
+    audits,
     faults,
     request,
     publish: (body, contentType = 'application/json') =>

@@ -15,6 +15,7 @@ const RIGHTS = {
   shop: { publish: ['**'], read: ['**'] },
   watcher: { may: ['observe'] },
   officer: { may: ['observe', 'forget'] },
+  accounts: { forget: ['accounts.**'] },
 }
 type Name = keyof typeof RIGHTS
 
@@ -113,6 +114,21 @@ test('`sekali forget` forgets an event at once, and a topic only with --yes', as
   expect(await statuses()).toEqual([410, 200])
   await run('officer', 'forget', 'customers.1', '--yes')
   expect(await statuses()).toEqual([410, 410])
+})
+
+test('the commands delete only within the patterns of a client', async () => {
+  const shop = clientOf('shop')
+  for (const topic of ['accounts.1', 'payments']) await shop.publish({ topic, event_id: 'a' })
+
+  await run('accounts', 'forget', 'accounts.1', '--yes')
+  await run('accounts', 'retention', 'accounts.**', '--max-age', '30d', '--yes')
+  await run('accounts', 'retention', 'accounts.**', '--remove', '--yes')
+  await expect(run('accounts', 'forget', '**', '--yes')).rejects.toThrow('accounts may not')
+  await expect(run('accounts', 'retention', 'payments', '--max-age', '1d')).rejects.toThrow(
+    'accounts may not',
+  )
+
+  expect([await statusOf('accounts.1', 'a'), await statusOf('payments', 'a')]).toEqual([410, 200])
 })
 
 test('a test cluster with rights says at once that it needs a token', async () => {

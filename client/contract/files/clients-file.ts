@@ -10,10 +10,10 @@ import { nameFault, patternFault } from '../api/topic.ts'
 import { asInstant } from '../instant.ts'
 
 /** Rights that are given for patterns: of topics, of resources (`lock`) or of keys (`cache`). */
-export const PATTERN_RIGHTS = ['publish', 'read', 'work', 'lock', 'cache'] as const
+export const PATTERN_RIGHTS = ['publish', 'read', 'work', 'lock', 'cache', 'forget'] as const
 export type PatternRight = (typeof PATTERN_RIGHTS)[number]
 
-/** Rights without patterns, in the field `may`. */
+/** Rights without patterns, in the field `may`. The role `forget` is that right for `**`. */
 export const ROLES = ['observe', 'forget', 'operate'] as const
 export type Role = (typeof ROLES)[number]
 
@@ -59,6 +59,7 @@ const clientSchema = z.strictObject({
   work: patterns,
   lock: patterns,
   cache: patterns,
+  forget: patterns,
   sources: list(checkedText(nameFault, 'must be a text'), PATTERNS_MAX),
   may: list(z.enum(ROLES, `must be one of ${ROLES.join(', ')}`), ROLES.length),
   limits: z

@@ -22,7 +22,7 @@ export const members: Capability & Replicated = {
   },
   tags: { members: 'Add and remove nodes while the cluster runs.' },
   open: (node) => ({
-    routes: membersRoutes(new MembersService(node)),
+    routes: membersRoutes(node, new MembersService(node)),
     metrics: metricsOfMembers(node),
   }),
 }

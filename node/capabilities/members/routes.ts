@@ -4,6 +4,8 @@ import { type Context, Hono } from 'hono'
 import { z } from 'zod'
 import { memberChangeSchema } from '../../../client/contract/api/members.ts'
 import { isNodeId, NODE_ID_RULE } from '../../config/peers.ts'
+import { Audit } from '../../front/access/audit.ts'
+import type { Node } from '../../front/api.ts'
 import type { Env } from '../../front/http/env.ts'
 import { WRITES } from '../../front/http/openapi/operation.ts'
 import { badParameter } from '../../front/http/query.ts'
@@ -15,7 +17,12 @@ const path = {
   example: { id: 'n4' },
 }
 
-export function membersRoutes(service: MembersService) {
+export function membersRoutes(node: Node, service: MembersService) {
+  const change = async (c: Context<Env>, wish: 'add' | 'remove'): Promise<Response> => {
+    const member = idOf(c)
+    const audit = new Audit(node, c.get('caller'), `${wish}_member`, { member })
+    return c.json(await audit.run(() => service[wish](member, c.get('guard'))))
+  }
   return new Hono<Env>()
     .put(
       '/members/:id',
@@ -31,7 +38,7 @@ export function membersRoutes(service: MembersService) {
         answer: memberChangeSchema,
         problems: [...WRITES, 'behind', 'not_connected', 'id_was_removed', 'limit_reached'],
       }),
-      async (c) => c.json(await service.add(idOf(c), c.get('guard'))),
+      (c) => change(c, 'add'),
     )
     .delete(
       '/members/:id',
@@ -46,7 +53,7 @@ export function membersRoutes(service: MembersService) {
         answer: memberChangeSchema,
         problems: [...WRITES, 'behind', 'not_found', 'would_lose_majority'],
       }),
-      async (c) => c.json(await service.remove(idOf(c), c.get('guard'))),
+      (c) => change(c, 'remove'),
     )
 }
 

@@ -4,6 +4,7 @@ import type { Backend } from '../../front/api.ts'
 import type { Capability } from '../../front/http/capability.ts'
 import { gauge } from '../../front/metrics/family.ts'
 import { ERASURE_LOG_FORMAT } from '../../machine/erasures/erasure.ts'
+import { RULES_WITHIN_LOG_FORMAT } from '../../machine/formats/log-format.ts'
 import type { Replicated } from '../../machine/records/replicated-records.ts'
 import { forgetRoutes } from './forget-routes.ts'
 import { Keeper } from './keeper.ts'
@@ -21,6 +22,7 @@ const RETENTION_BYTES_MAX = 8 * 1024 * 1024
 const FIRST_FORMAT = 2
 
 function formatOf(op: RetentionOp): number {
+  if (op.type === 'set' && op.within !== undefined) return RULES_WITHIN_LOG_FORMAT
   const hasExceptions = op.type === 'set' && op.rules.some(({ except }) => except !== undefined)
   return hasExceptions || op.type === 'change' || op.type === 'erase'
     ? ERASURE_LOG_FORMAT

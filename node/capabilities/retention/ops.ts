@@ -22,6 +22,8 @@ export interface Terms extends Limits {
 export interface SetRules {
   readonly type: 'set'
   readonly rules: readonly Terms[]
+  /** Log format 11. Only rules within these patterns are replaced, and `rules` has no others. */
+  readonly within?: readonly string[] | undefined
 }
 
 /** Log format 3. What is absent stays, and null removes a limit. */

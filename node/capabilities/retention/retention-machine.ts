@@ -28,6 +28,7 @@ import type {
   Vote,
 } from './ops.ts'
 import { changed, faultOf, type ScopedRule, termsOf } from './rules.ts'
+import { listAfter } from './within.ts'
 
 /** For a scope. It stays when the rule is removed, because a cut never falls. */
 export interface TopicRecord {
@@ -115,8 +116,10 @@ export class RetentionMachine implements Machine<RetentionOp, RetentionResult> {
 
   decide(op: RetentionOp): RetentionResult | Refusal {
     switch (op.type) {
-      case 'set':
-        return this.#set(op.rules)
+      case 'set': {
+        const rules = listAfter(op, this.rules)
+        return rules instanceof Refusal ? rules : this.#set(rules)
+      }
       case 'change':
         return this.#change(op)
       case 'vote':

@@ -2,7 +2,7 @@
 // forgotten at once.
 
 import { isDeepStrictEqual } from 'node:util'
-import { FORGET_IDS_MAX, type ForgetRequest } from '../../../client/contract/api/retention.ts'
+import { FORGET_IDS_MAX } from '../../../client/contract/api/retention.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import type { Guard } from '../../front/http/env.ts'
 import { RecordsService, type ServiceNode } from '../../front/http/records-service.ts'
@@ -12,6 +12,7 @@ import { Scope } from '../../machine/erasures/scope.ts'
 import { OneAtATime } from '../../util/one-at-a-time.ts'
 import type { ChangeRule, RetentionOp, Terms } from './ops.ts'
 import { RetentionMachine } from './retention-machine.ts'
+import { type IdToErase, positionsToErase } from './rights.ts'
 import { changed, faultOf, termsOf } from './rules.ts'
 
 /** Log entries contain this name. Do not change it, or nodes cannot read their old entries. */
@@ -20,7 +21,7 @@ const SEEN = Uint8Array.of(1)
 /** An op is one log entry, which must fit the lowest FRAME_BYTES_MAX, 256 KiB. */
 const ERASURE_BYTES_MAX = 128 * 1024
 
-type Ids = NonNullable<ForgetRequest['ids']>
+type Ids = IdToErase[]
 
 interface Gathering {
   readonly ids: Ids
@@ -48,10 +49,10 @@ export class RetentionService extends RecordsService<RetentionOp, RetentionMachi
     return this.ask(op)
   }
 
-  async set(rules: readonly Terms[], guard: Guard): Promise<void> {
+  async set(rules: readonly Terms[], guard: Guard, within?: readonly string[]): Promise<void> {
     // Log format 2 has no exceptions, so there is nothing that `except: []` could clear.
     const stored = this.machine.hasErasureLog ? rules : rules.map(termsOf)
-    await this.ask({ type: 'set', rules: stored }, guard)
+    await this.ask({ type: 'set', rules: stored, within }, guard)
   }
 
   async change(change: ChangeRule, guard: Guard): Promise<Changed> {
@@ -105,7 +106,7 @@ export class RetentionService extends RecordsService<RetentionOp, RetentionMachi
   ): Promise<readonly (number | null)[]> {
     const { backend } = this.node
     await waitForEarlierWrites(backend, deadlineMs)
-    const found = await backend.events.positionsOf(ids)
+    const found = await positionsToErase(backend.events, ids)
     const positions = found.filter((position) => position !== null)
     if (!this.machine.hasErasureLog) {
       if (positions.length > 0) await this.ask({ type: 'forgetEvents', positions }, guard)
@@ -118,8 +119,10 @@ export class RetentionService extends RecordsService<RetentionOp, RetentionMachi
       events.push([position, cursor.size, cursor.text(cursor.topicAt, cursor.eventIdAt)])
       return SEEN
     })
-    for (const part of erasuresOf(events)) {
-      await this.ask({ type: 'erase', erasure: { events: part } }, guard)
+    for (const [place, part] of [...erasuresOf(events)].entries()) {
+      await this.ask({ type: 'erase', erasure: { events: part } }, guard).catch((error) => {
+        throw place === 0 ? error : erasedInPart(error)
+      })
     }
     return found
   }
@@ -154,6 +157,13 @@ function* erasuresOf(events: readonly ErasedEvent[]): Generator<ErasedEvent[]> {
     bytes += size
   }
   if (part.length > 0) yield part
+}
+
+/** A refusal would say that the request had no effect. */
+function erasedInPart(cause: unknown): unknown {
+  if (!(cause instanceof SekaliError)) return cause
+  const detail = 'some of these events are erased, but perhaps not all; repeat the request'
+  return new SekaliError('outcome_unknown', detail, {}, { cause })
 }
 
 export function refuseFault(rule: Terms): void {

@@ -14,6 +14,7 @@ import {
 } from '../../../client/contract/api/retention.ts'
 import { topicLevels } from '../../../client/contract/api/topic.ts'
 import { SekaliError } from '../../../client/errors.ts'
+import { Audit } from '../../front/access/audit.ts'
 import { nextTurn } from '../../front/admission/turns.ts'
 import type { Node } from '../../front/api.ts'
 import type { Env } from '../../front/http/env.ts'
@@ -24,6 +25,8 @@ import { Listing, RULES_PER_TURN } from './listing.ts'
 import type { Loan } from './loan.ts'
 import type { ChangeRule, Terms } from './ops.ts'
 import { type RetentionService, refuseFault } from './retention-service.ts'
+import { needToChange, patternsToForget } from './rights.ts'
+import { splitBy } from './within.ts'
 
 export function retentionRoutes(node: Node, service: RetentionService, loan: Loan) {
   const { machine } = service
@@ -39,7 +42,8 @@ export function retentionRoutes(node: Node, service: RetentionService, loan: Loa
           'The list replaces the old one. Events that a rule no longer allows are forgotten: nobody can read them, ' +
           'but their ids stay, so publishing them again gives `duplicate`, unless the rule has `max_id_age_sec`. This ' +
           'cannot be undone. An age counts from ' +
-          '`received_at`. Events go only when more than half of the nodes agree, so one wrong clock deletes nothing.',
+          '`received_at`. Events go only when more than half of the nodes agree, so one wrong clock deletes nothing. ' +
+          'A client that has the right for only some topics replaces, and gets back, only the rules within those.',
         answer: retentionAnswerSchema,
         problems: [...WRITES, 'limit_reached', 'other_shard'],
       }),
@@ -47,18 +51,24 @@ export function retentionRoutes(node: Node, service: RetentionService, loan: Loa
       json(setRetentionRequestSchema, { rules: [{ topic: 'logs.**', max_age_sec: 2_592_000 }] }),
       async (c) => {
         const rules = c.req.valid('json').rules.map(termsIn)
+        const caller = c.get('caller')
+        const within = patternsToForget(caller)
         refuseTooManyLevels(rules)
         for (const [index, rule] of rules.entries()) {
-          c.get('caller').needShard(rule.topic, 'topic', index)
+          caller.need('forget', rule.topic, 'topic', index)
           refuseFault(rule)
           if (index % RULES_PER_TURN === RULES_PER_TURN - 1) await nextTurn()
         }
         if (c.req.valid('query').dry_run !== undefined) {
           const foreseen = rules.map((rule) => machine.withStandingExceptions(rule))
-          return c.json<RetentionAnswer>({ rules: await listing.previews(foreseen) })
+          const all = within && [...foreseen, ...splitBy(within, machine.rules).outside]
+          return c.json<RetentionAnswer>({ rules: await listing.previews(foreseen, all) })
         }
-        await service.set(rules, c.get('guard'))
-        return c.json<RetentionAnswer>({ rules: await listing.shown(machine.rules) })
+        const audit = new Audit(node, caller, 'set_rules', { ...c.req.valid('json'), within })
+        await audit.run(() => service.set(rules, c.get('guard'), within))
+        const all = machine.rules
+        const { inside } = splitBy(within, all)
+        return c.json<RetentionAnswer>({ rules: await listing.shown(inside, all) })
       },
     )
     .post(
@@ -78,13 +88,12 @@ export function retentionRoutes(node: Node, service: RetentionService, loan: Loa
       json(changeRuleRequestSchema, { topic: 'logs.**', max_bytes: 50_000_000_000 }),
       async (c) => {
         const change = changeIn(c.req.valid('json'))
-        // Older releases have stored rules for topics of other shards.
-        const removesStray = change.remove === true && machine.ruleFor(change.topic) !== null
-        if (!removesStray) c.get('caller').needShard(change.topic, 'topic')
+        needToChange(c.get('caller'), change, machine)
+        const audit = new Audit(node, c.get('caller'), 'change_rule', c.req.valid('json'))
         const isDry = c.req.valid('query').dry_run !== undefined
         const { before, after, all } = await (isDry
           ? service.foresee(change)
-          : service.change(change, c.get('guard')))
+          : audit.run(() => service.change(change, c.get('guard'))))
         const [shownBefore = null] = await listing.shown(before ? [before] : [], all)
         const [shownAfter = null] = await listing[isDry ? 'previews' : 'shown'](
           after ? [after] : [],

@@ -33,7 +33,7 @@ export interface Clocks {
 }
 
 const recordOf = (name: string, patterns: string[], sources: string[], may: Role[]) => ({
-  ...{ name, sources, may, limits: {} },
+  ...{ name, sources, may, limits: {}, forget: patterns },
   ...{ publish: patterns, read: patterns, work: patterns, lock: patterns, cache: patterns },
 })
 

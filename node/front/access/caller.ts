@@ -23,6 +23,7 @@ const ACTIONS: Readonly<Record<PatternRight, string>> = {
   work: 'work on',
   lock: 'lock',
   cache: 'use the cache for',
+  forget: 'delete events of',
 }
 
 export class Caller {
@@ -46,6 +47,10 @@ export class Caller {
 
   has(right: PatternRight | Role): boolean {
     return this.#client.has(right)
+  }
+
+  patternsOf(right: PatternRight): readonly string[] {
+    return this.#client.patternsOf(right)
   }
 
   /** Also refuses names of other shards. */

@@ -11,6 +11,8 @@ import { parseTopicPattern, type TopicPattern } from '../../util/topic-pattern.t
 import type { Usage } from './usage.ts'
 
 const ANSWERS_MAX = 1_000
+/** The topic of an id is any text, up to the size of a body. */
+const REMEMBERED_LENGTH_MAX = 1_024
 
 export class Client {
   readonly name: string
@@ -24,8 +26,9 @@ export class Client {
     this.usage = usage
     this.name = record.name
     this.limits = record.limits
+    const rights = record.may.includes('forget') ? { ...record, forget: ['**'] } : record
     this.#patterns = Object.fromEntries(
-      PATTERN_RIGHTS.map((right) => [right, new Patterns(record[right])]),
+      PATTERN_RIGHTS.map((right) => [right, new Patterns(rights[right])]),
     ) as Record<PatternRight, Patterns>
     this.#sources = record.sources
     this.#roles = new Set(record.may)
@@ -77,6 +80,7 @@ class Patterns {
     const answer = this.#patterns.some((pattern) =>
       asked === null ? pattern.matches(nameOrPattern) : pattern.covers(asked),
     )
+    if (nameOrPattern.length > REMEMBERED_LENGTH_MAX) return answer
     if (this.#answers.size >= ANSWERS_MAX) this.#answers.clear()
     this.#answers.set(nameOrPattern, answer)
     return answer

@@ -14,6 +14,7 @@ export const SESSIONS_LOG_FORMAT = 10
 export const FAIR_GROUPS_LOG_FORMAT = 10
 export const QUICK_DUPLICATES_LOG_FORMAT = 10
 export const SPARED_JOBS_LOG_FORMAT = 11
+export const RULES_WITHIN_LOG_FORMAT = 11
 
 /**
  * Add 1 if your change writes something that older releases cannot read (see README.md).
@@ -36,5 +37,6 @@ export const SPARED_JOBS_LOG_FORMAT = 11
  *   Groups of the queue can be fair. In those and in ordered ones, keys take turns, and the backlog is parked.
  *   Nodes report the duplicates that they have answered without the log.
  * - 11: rules of retention spare the jobs that a group has yet to run.
+ *   A list of rules can replace only those within some patterns.
  */
 export const NEWEST_LOG_FORMAT: number = 11

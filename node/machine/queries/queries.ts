@@ -202,6 +202,10 @@ export class StoreQueries {
     return this.#cuts.ids.isEmpty ? positions : this.#withoutForgotten(ids, positions)
   }
 
+  topicsAt(positions: readonly number[]): Promise<ReadonlyMap<number, string>> {
+    return this.#groups.topicsAt(positions)
+  }
+
   async #withoutForgotten(
     ids: readonly EventId[],
     positions: readonly (number | null)[],

@@ -135,6 +135,8 @@ export interface EventReader {
   recentOriginal(event: EventCursor): number | null
   /** `areMostlyNew`: the filter of ids is asked first, as for a publish. */
   positionsOf(ids: readonly EventId[], areMostlyNew?: boolean): Promise<readonly (number | null)[]>
+  /** By position. Forgotten events have theirs, too, while their ids are known. */
+  topicsAt(positions: readonly number[]): Promise<ReadonlyMap<number, string>>
   /** Unwanted topics cost no read of their counts, but count towards the limit. */
   topics(
     after: string | null,

@@ -3,14 +3,19 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { describe, expect, test } from 'vitest'
-import { createLog, LOG_LINES_PER_MESSAGE, LOG_WINDOW_MS } from '../../../node/util/log.ts'
+import {
+  createLog,
+  LOG_LINES_PER_MESSAGE,
+  LOG_WINDOW_MS,
+  type LogOptions,
+} from '../../../node/util/log.ts'
 import { SHOWN_CHARACTERS_MAX, showInput } from '../../../node/util/show-input.ts'
 
-function capture() {
+function capture(level: LogOptions['level'] = 'info') {
   const lines: Record<string, unknown>[] = []
   const clock = { ms: 0 }
   const log = createLog({
-    level: 'info',
+    level,
     nodeId: 'n1',
     monotonicMs: () => clock.ms,
     output: {
@@ -56,6 +61,32 @@ describe('structured logs', () => {
     expect(again).toHaveLength(LOG_LINES_PER_MESSAGE + 1)
     expect(again.at(-1)).toMatchObject({ left_out: 5 })
     expect(lines.filter((line) => line.msg === 'another cause')).toHaveLength(1)
+  })
+
+  test.each([
+    ['info', 100],
+    ['error', 100],
+    ['silent', 0],
+  ] as const)('at the level %s, 100 audit lines in a row are %d lines', (level, count) => {
+    const { log, lines } = capture(level)
+
+    for (let number = 0; number < 100; number += 1) log.audit('erased', { number })
+
+    expect(lines).toMatchObject(
+      Array.from({ length: count }, (_, number) => ({ level: 30, msg: 'erased', number })),
+    )
+  })
+
+  test('a name in an audit line cannot begin another line, nor add a field', () => {
+    const texts: string[] = []
+    const output = { write: (line) => texts.push(line) > 0, flushSync: () => {} }
+    const log = createLog({ level: 'info', nodeId: 'n1', monotonicMs: () => 0, output })
+    const topics = ['a"],"client":"b"}\n{\u009b\u202e']
+
+    log.audit('erased', { client: 'a', topics })
+
+    expect(texts).toEqual([expect.stringMatching(/^[ -~]+\n$/)])
+    expect(JSON.parse(texts[0]!)).toMatchObject({ client: 'a', topics })
   })
 
   test('what is below the level costs no place in the count', () => {

@@ -293,6 +293,8 @@ export type Delivery = readonly [
 
 export interface Ended {
   readonly acked: readonly number[]
+  /** Of an ack: those of `acked` that were dead, if any were. */
+  readonly discarded?: readonly number[]
 }
 
 export interface Returned {

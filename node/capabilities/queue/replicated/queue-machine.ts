@@ -293,7 +293,10 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
     if (group === undefined || refused.length > 0 || isLate) return notHeld(refused)
     this.bundles.remove(group, ended)
     group.deadLetters.remove(endedDead)
-    return { acked: [...ended.map(({ position }) => position), ...endedDead] }
+    const acked = [...ended.map(({ position }) => position), ...endedDead]
+    const dead = ended.filter(({ state }) => state === 'dead').map(({ position }) => position)
+    const discarded = [...dead, ...endedDead]
+    return discarded.length === 0 ? { acked } : { acked, discarded }
   }
 
   #mayEnd({ state, bundle }: Message, token: number | undefined, hasNewResults: boolean): boolean {

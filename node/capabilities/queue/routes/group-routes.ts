@@ -15,6 +15,7 @@ import {
   groupsQuerySchema,
 } from '../../../../client/contract/api/queue.ts'
 import { SekaliError } from '../../../../client/errors.ts'
+import { Audit } from '../../../front/access/audit.ts'
 import type { Caller } from '../../../front/access/caller.ts'
 import { answerJson } from '../../../front/http/answer.ts'
 import { type Env, isGone } from '../../../front/http/env.ts'
@@ -176,7 +177,8 @@ export function groupRoutes(api: QueueApi) {
         if (topic === undefined) throw badParameter('topic', 'is missing')
         c.get('caller').need('work', topic, 'topic')
         const group = await service.find(topic, name)
-        if (group !== null) await service.remove(group, c.get('guard'))
+        const audit = new Audit(api, c.get('caller'), 'remove_group', { topic, group: name })
+        if (group !== null) await audit.run(() => service.remove(group, c.get('guard')))
         return c.json({ status: 'ok', removed: group !== null })
       },
     )

@@ -20,6 +20,7 @@ import {
 } from '../../../../client/contract/api/queue.ts'
 import { freshnessQuerySchema } from '../../../../client/contract/api/read.ts'
 import { SekaliError } from '../../../../client/errors.ts'
+import { Audit } from '../../../front/access/audit.ts'
 import type { Answer } from '../../../front/http/answer.ts'
 import { readJsonBody } from '../../../front/http/body.ts'
 import type { Env } from '../../../front/http/env.ts'
@@ -246,8 +247,16 @@ async function ack(api: QueueApi, request: HotRequest): Promise<Answer> {
   const extras: AckExtras = { conditions, results, next }
   const positions = await positionsOf(api, asked)
   const group = service.machine.group(topic, asked.group) ?? (await groupOf(api, asked))
-  const done = await service.ack(group, { positions, token }, extras)
-  const { acked } = done.ended
+  // An ack of a dead message discards it.
+  const audit = (dead: readonly number[]) =>
+    new Audit(api, caller, 'discard', { topic, group: asked.group, positions: dead })
+  const dead = positions?.filter((position) => group.deadLetters.get(position) !== undefined) ?? []
+  const done = await service.ack(group, { positions, token }, extras).catch((error: unknown) => {
+    if (dead.length > 0) audit(dead).failed(error)
+    throw error
+  })
+  const { acked, discarded } = done.ended
+  if (discarded !== undefined) audit(discarded).done()
   const parts = [`"status":"acked"`]
   if (asked.id !== undefined) parts.push(`"id":${JSON.stringify(asked.id)}`)
   parts.push(`"acked":[${acked}]`)

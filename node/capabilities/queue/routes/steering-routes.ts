@@ -10,6 +10,7 @@ import {
   replayRequestSchema,
 } from '../../../../client/contract/api/queue.ts'
 import { SekaliError } from '../../../../client/errors.ts'
+import { Audit } from '../../../front/access/audit.ts'
 import type { Env } from '../../../front/http/env.ts'
 import { WRITES } from '../../../front/http/openapi/operation.ts'
 import { json, route } from '../../../front/http/route.ts'
@@ -67,10 +68,13 @@ export function steeringRoutes(api: QueueApi): Hono<Env> {
       async (c) => {
         const asked = c.req.valid('json')
         const group = await steered(api, c, asked)
-        return c.json({
-          status: 'ok',
-          discarded: await steering(c).discard(group, await positionsIn(api, asked)),
-        })
+        const positions = await positionsIn(api, asked)
+        const facts = { topic: asked.topic, group: asked.group, positions }
+        const discarded = await new Audit(api, c.get('caller'), 'discard', facts).run(
+          () => steering(c).discard(group, positions),
+          (ended) => ({ positions: ended }),
+        )
+        return c.json({ status: 'ok', discarded })
       },
     )
     .post(

@@ -26,6 +26,7 @@ test('what a client leaves out is a right that it does not have', () => {
     work: [],
     lock: [],
     cache: [],
+    forget: [],
     sources: [],
     may: [],
     limits: {},

@@ -9,7 +9,7 @@ import { watching } from './steps.ts'
 Object.defineProperty(process, 'pid', { value: 1 })
 
 const POLL_MS = 20
-const QUIET = { debug() {}, info() {}, warn() {}, error() {}, flush() {} }
+const QUIET = { debug() {}, info() {}, warn() {}, error() {}, audit() {}, flush() {} }
 const ENV = {
   ...{ NODE_ID: 'n1', PEERS: 'n1=http://127.0.0.1:9000', HOST: '127.0.0.1' },
   ...{ PEER_HOST: '127.0.0.1', DISK_RESERVE_BYTES: '0' },

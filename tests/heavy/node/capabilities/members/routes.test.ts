@@ -279,6 +279,23 @@ describe.each([add, remove])('%o', (call) => {
     expect(await ask({ authorization: 'Bearer a' })).toMatchObject({ code: 'forbidden' })
   })
 
+  test('leaves an audit line at the node that took it, unless it is refused', async () => {
+    const [node, other] = await start()
+    connect(node, 'n4')
+    const client = { name: 'ops', may: ['operate'], tokens: [{ sha256: hashToken('ops') }] }
+    node.api.access.replace(readClients(JSON.stringify({ clients: [client] })))
+    const [member, method, audit] =
+      call === add ? ['n4', 'PUT', 'add_member'] : ['n3', 'DELETE', 'remove_member']
+    const init = { method, headers: { authorization: 'Bearer ops' } }
+    const ask = (id: string) => whileTimePasses(node, node.request(`/members/${id}`, init))
+
+    expect((await ask('n9')).status).toBe(call === add ? 409 : 404)
+    expect((await ask(member)).status).toBe(200)
+
+    expect(node.audits).toEqual([{ audit, client: 'ops', outcome: 'done', member }])
+    expect(other.audits).toEqual([])
+  })
+
   test('waits for the upgrade', async () => {
     const [node] = await startNodes(3, { logFormatMax: 3 })
 

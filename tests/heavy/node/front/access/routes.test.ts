@@ -17,7 +17,9 @@ import {
 import type { TestNode } from '../../../../node/harness.ts'
 
 const ROUTES = Object.keys(OPERATIONS)
-const RIGHTS = [...PATTERN_RIGHTS, ...ROLES]
+/** The role `forget` is the right of that name for all topics. */
+const OTHER_ROLES = ROLES.filter((role) => role !== 'forget')
+const RIGHTS = [...PATTERN_RIGHTS, ...OTHER_ROLES]
 
 /** Clients are named after what they may do. */
 const STRANGER = 'stranger'
@@ -28,9 +30,9 @@ const tokens = (name: string) => [{ sha256: hashToken(name) }]
 
 const CLIENTS = [
   ...PATTERN_RIGHTS.map((right) => ({ name: right, [right]: ['**'], sources: ['**'] })),
-  ...ROLES.map((role) => ({ name: role, may: [role] })),
+  ...OTHER_ROLES.map((role) => ({ name: role, may: [role] })),
   { name: STRANGER },
-  { name: ELSEWHERE, ...everywhere(['elsewhere.**']), sources: ['/elsewhere'], may: [...ROLES] },
+  { name: ELSEWHERE, ...everywhere(['elsewhere.**']), sources: ['/elsewhere'], may: OTHER_ROLES },
 ].map((client) => ({ ...client, tokens: tokens(client.name) }))
 
 async function restrictedNode(): Promise<TestNode> {
