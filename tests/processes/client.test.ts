@@ -23,12 +23,14 @@ test('a client is added, gets another token, and is removed', async () => {
   const clients = async () => readClients(await readFile(file, 'utf8'))
 
   const rights = ['--publish', 'billing.**, stock', '--sources', '/billing', '--may', 'observe']
+  rights.push('--forget', 'billing.drafts.**')
   const first = await run('add', 'billing', ...rights, '--events-per-second', '50')
   const [added] = await clients()
   expect(added).toMatchObject({
     name: 'billing',
     tokens: [{ sha256: hash('sha256', first.stdout.trim()) }],
     publish: ['billing.**', 'stock'],
+    forget: ['billing.drafts.**'],
     sources: ['/billing'],
     may: ['observe'],
     limits: { events_per_second: 50 },
