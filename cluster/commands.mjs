@@ -353,6 +353,8 @@ export const COMMANDS = /** @type {const} */ ({
       ],
       except: ['PATTERN', 'leave these topics to other rules; may be repeated', 'many'],
       'remove-except': ['PATTERN', 'remove this exception; may be repeated', 'many'],
+      'also-unfinished': 'also delete jobs that a group has yet to run, as for a legal deadline',
+      'spare-unfinished': 'undo --also-unfinished',
       resume: 'resume a rule that a restore has paused',
       remove: 'remove the rule of the topic. Deleted events stay deleted',
       yes: 'change the rule; limits that you do not name stay. Without it, you only see a preview',

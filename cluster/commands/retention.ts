@@ -11,6 +11,7 @@ import {
   secondsIn,
   sizeText,
   standingText,
+  waitsOf,
   warningsOf,
 } from './common/rule-text.ts'
 
@@ -35,7 +36,10 @@ function termsOf(values: ValuesOf<'retention'>): Omit<RuleChange, 'topic'> {
   if (values.except?.some((pattern) => pattern.includes(','))) {
     throw new UsageError('--except takes one pattern, without a comma; repeat the option for more')
   }
+  const { 'also-unfinished': also, 'spare-unfinished': spare } = values
+  if (also && spare) throw new UsageError('use either --also-unfinished or --spare-unfinished')
   return {
+    also_unfinished: also || spare ? also : undefined,
     max_age_sec: secondsIn('--max-age', values['max-age']),
     max_bytes: bytesIn('--max-size', values['max-size']),
     max_id_age_sec: secondsIn('--max-id-age', values['max-id-age']),
@@ -68,14 +72,26 @@ async function change(
         `on each node, that frees about ${sizeText(freed_bytes)} of disk; their ids keep about ${sizeText(id_bytes)} ${until}`,
       )
   }
-  const scheduled = preview!.after?.would_forget?.scheduled
-  if (scheduled)
-    print(
-      `it ${yes ? 'will' : 'would'} forget ${scheduled.toLocaleString('en')} scheduled events before they run`,
-    )
+  if (preview!.after !== null) for (const line of jobLinesOf(preview!.after, yes)) print(line)
   for (const warning of after === null ? [] : warningsOf(after)) print(warning)
   if (!yes) print('nothing was changed; add --yes to change the rule')
   return 0
+}
+
+function jobLinesOf(preview: StandingRule, yes: boolean): string[] {
+  const { dead, unfinished, scheduled } = preview.would_forget ?? {}
+  const it = yes ? 'it will' : 'it would'
+  const counts = {
+    'dead letters': dead,
+    'jobs that have not finished': unfinished,
+    'scheduled events before they run': scheduled,
+  }
+  return [
+    ...Object.entries(counts).flatMap(([what, count]) =>
+      count ? `${it} forget ${count.toLocaleString('en')} ${what}` : [],
+    ),
+    ...waitsOf(preview, `${it} wait`),
+  ]
 }
 
 function explained(error: unknown): never {
@@ -93,6 +109,7 @@ function show(topic: string | undefined, all: readonly StandingRule[], call: Sha
     const home = call.elsewhere(rule.topic)
     const note = home === null ? '' : `, without effect, because the topic belongs to shard ${home}`
     call.print(`${rule.topic}: ${standingText(rule)}${note}`)
+    for (const line of waitsOf(rule, 'waits')) call.print(`  ${line}`)
   }
   return 0
 }

@@ -141,7 +141,7 @@ export interface Backend {
   readonly quickDuplicates: { report(): Promise<() => number> } | null
 
   /** machine(LockMachine) returns the locks. This node may not know the newest changes yet. */
-  machine<Kind extends object>(kind: new (records: never) => Kind): Kind
+  machine<Kind extends object>(kind: new (...parts: never) => Kind): Kind
   /** Either all of these operations succeed, or nothing changes. */
   request(ops: readonly AddressedOp[], deadlineMs: number): Promise<readonly unknown[]>
   waitFor<Found>(

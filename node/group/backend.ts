@@ -335,7 +335,7 @@ export class Backend implements Api {
     return this.#clock.sharedMs
   }
 
-  machine<Kind extends object>(kind: new (records: never) => Kind): Kind {
+  machine<Kind extends object>(kind: new (...parts: never) => Kind): Kind {
     return this.#options.records.machine(kind)
   }
 

@@ -150,6 +150,7 @@ async function checkRules({ state }: Shard, node: Node): Promise<void> {
     days(rule.max_id_age_sec),
     rule.except ?? [],
     rule.paused === true,
+    rule.also_unfinished === true,
   ])
   const wanted = [...state.rules].map(([pattern, rule]) => [
     pattern,
@@ -158,6 +159,7 @@ async function checkRules({ state }: Shard, node: Node): Promise<void> {
     rule.idDays,
     rule.except,
     rule.isPaused,
+    rule.alsoUnfinished === true,
   ])
   soon(JSON.stringify(real.sort()) === JSON.stringify(wanted.sort()), { real, wanted })
 }

@@ -67,6 +67,7 @@ const JOB_THEMES = [
   ['schedule', 'schedule', 'timePasses', 'runNow', 'discard', 'work', 'forgetIds'],
   ['schedule', 'discard', 'replay', 'workAndFail', 'redrive', 'backup', 'restore'],
   ['schedule', 'pause', 'rate', 'peek', 'work', 'replay'],
+  ['schedule', 'rule', 'timePasses', 'pause', 'workAndFail', 'discard', 'replay'],
 ]
 
 /** Swarm testing: with few kinds in a history, each of them comes often enough to meet the others. */

@@ -67,12 +67,16 @@ export interface Event extends Draft {
   identity: Fate
   /** Readers are not told of such a loss. */
   isErasedById: boolean
+  /** It has exceeded a limit of these kinds, and goes as soon as no group needs it. */
+  isOld?: boolean
+  isExcess?: boolean
 }
 
 export interface Limits {
   readonly days?: number | undefined
   readonly bytes?: number | undefined
   readonly idDays?: number | undefined
+  readonly alsoUnfinished?: boolean | undefined
 }
 
 export interface Rule extends Limits {
@@ -122,6 +126,26 @@ export const SKEW_DAYS = 40
 
 const covers = (pattern: string, rule: Rule, { topic }: Pick<Event, 'topic'>): boolean =>
   matches(pattern, topic) && !rule.except.some((exception) => matches(exception, topic))
+/** For each two patterns of the steps that differ, one of these topics matches only one. */
+const WITNESSES = [...TOPICS, 'a.z', 'a.x.z', 'b.z', 'c', 'c.x'].map((topic) => ({ topic }))
+
+/** True if a change from `before` to `after` leaves a limit without effect that had one, or had another value. */
+export function voidsLimit(before: ReadonlyMap<string, Rule>, after: typeof before): boolean {
+  const voidPairs = (rules: typeof before): string[] =>
+    [...rules].flatMap(([wide, strict]) =>
+      [...rules]
+        .filter(([own, lax]) =>
+          WITNESSES.every((one) => !covers(own, lax, one) || covers(wide, strict, one)),
+        )
+        .flatMap(([own, lax]) =>
+          (['days', 'bytes', 'idDays'] as const)
+            .filter((name) => (strict[name] ?? Infinity) < (lax[name] ?? 0))
+            .map((name) => `${wide} ${own} ${name} ${strict[name]} ${lax[name]}`),
+        ),
+    )
+  return !new Set(voidPairs(after)).isSubsetOf(new Set(voidPairs(before)))
+}
+
 const bytesOf = (events: readonly Event[], overhead: number): number =>
   events.reduce((sum, { payload, written = payload }) => sum + written.length + overhead, 0)
 const nameOf = ({ topic, id, isCloudEvent }: Draft): string => `${isCloudEvent ? '' : topic} ${id}`
@@ -242,12 +266,37 @@ export class Shard {
   }
 
   /** The rule after a change, or null if it must be refused. An `undefined` limit is removed. */
-  changed(pattern: string, limits: Limits, except: readonly string[] = []): Rule | null {
-    const before = this.state.rules.get(pattern)
+  changed(
+    pattern: string,
+    limits: Limits,
+    except: readonly string[] = [],
+    rules: ReadonlyMap<string, Rule> = this.state.rules,
+  ): Rule | null {
+    const before = rules.get(pattern)
     const exceptions = [...new Set([...(before?.except ?? []), ...except])].sort()
     const rule = { ...before, ...limits, except: exceptions, isPaused: false }
     const hasLimit = rule.days !== undefined || rule.bytes !== undefined
-    return hasLimit && (rule.idDays ?? Infinity) >= (rule.days ?? 0) ? rule : null
+    if (!hasLimit || (rule.idDays ?? Infinity) < (rule.days ?? 0)) return null
+    return voidsLimit(rules, new Map(rules).set(pattern, rule)) ? null : rule
+  }
+
+  /** What the event is to the groups of its topic. One that has yet to run it counts most. */
+  #needOf(event: Event): 'unfinished' | 'dead' | null {
+    const patterns = [...this.state.groups.keys()].filter((own) => matches(own, event.topic))
+    const states = patterns.map((pattern) => this.stateOf(pattern, event))
+    if (states.includes('waiting') || states.includes('scheduled')) return 'unfinished'
+    return states.includes('dead') ? 'dead' : null
+  }
+
+  /** Says whether an event is not behind a job in one of these states, of a group that has its topic. */
+  #beforeJobs(rule: Rule, states: readonly JobState[]): (event: Event) => boolean {
+    const firsts = [...this.state.groups.keys()].map((pattern) => {
+      const isNeeded = (event: Event) => states.includes(this.stateOf(pattern, event))
+      return { pattern, first: this.readable(pattern).find(isNeeded)?.position ?? Infinity }
+    })
+    return ({ topic, position }) =>
+      rule.alsoUnfinished ||
+      firsts.every(({ pattern, first }) => position < first || !matches(pattern, topic))
   }
 
   /** Marks what the rules may take now. Call it after each change. */
@@ -260,8 +309,11 @@ export class Shard {
         // A batch goes as a whole.
         if (bytes > (rule.bytes ?? Infinity)) lastBatch = event.batch
         bytes -= bytesOf([event], OVERHEAD_BYTES_MAX)
-        const isOld = this.day - event.day >= (rule.days ?? Infinity)
-        if (isOld || event.batch === lastBatch) event.content = 'doomed'
+        event.isOld ||= this.day - event.day >= (rule.days ?? Infinity)
+        event.isExcess ||= event.batch === lastBatch
+        const need = rule.alsoUnfinished ? null : this.#needOf(event)
+        if ((event.isOld && need !== 'unfinished') || (event.isExcess && need === null))
+          event.content = 'doomed'
       }
     }
     // An id goes with its event, whichever rule takes that.
@@ -279,12 +331,16 @@ export class Shard {
     for (const { pattern, rule, events } of this.#inForce()) {
       const left = events.filter(({ content }) => content !== 'gone')
       const isOver = (event: Event, days = Infinity) => this.day - event.stampedBy > days
-      const old = left.find((event) => isOver(event, rule.days))
+      const mayAge = this.#beforeJobs(rule, ['waiting', 'scheduled'])
+      const old = left.filter(mayAge).find((event) => isOver(event, rule.days))
       if (old) return `${pattern} keeps ${described(old)}`
-      if (bytesOf(left, 0) > (rule.bytes ?? Infinity))
-        return `${pattern} keeps ${bytesOf(left, 0)} bytes`
+      const bytes = bytesOf(
+        left.filter(this.#beforeJobs(rule, ['waiting', 'scheduled', 'dead'])),
+        0,
+      )
+      if (bytes > (rule.bytes ?? Infinity)) return `${pattern} keeps ${bytes} bytes`
       const isDue = (event: Event) => isOver(event, rule.days) && isOver(event, rule.idDays)
-      const id = events.find((event) => event.identity !== 'gone' && isDue(event))
+      const id = events.filter(mayAge).find((event) => event.identity !== 'gone' && isDue(event))
       if (id) return `${pattern} keeps the id of ${described(id)}`
     }
     return null
@@ -321,12 +377,21 @@ export class Shard {
         const isSame = topic === event.topic && id === event.id && payload === event.payload
         must(isSame, 'an event stays as it was published', described(event))
         must(event.content !== 'gone', 'a forgotten event is unreadable', described(event))
+        if (event.content === 'doomed' && this.#isSpared(event))
+          event.content = event.identity = 'kept'
       } else {
         must(event.content !== 'kept', 'an acknowledged event is readable', described(event))
         event.content = 'gone'
       }
     }
     must(next === read.length, 'a read has only what was asked for, in order', read[next])
+  }
+
+  /** A replay, a redrive or a new group has come before the rule. */
+  #isSpared(event: Event): boolean {
+    const isRuthless = ([pattern, rule]: [string, Rule]) =>
+      rule.alsoUnfinished && covers(pattern, rule, event)
+    return ![...this.state.rules].some(isRuthless) && this.#needOf(event) === 'unfinished'
   }
 
   /** Takes the position that the cluster has for the id of an event. */
@@ -371,10 +436,12 @@ export class Shard {
     return this.inState(pattern, 'waiting')
   }
 
-  /** By the strictest age rule. */
+  /** By the strictest age rule that does not spare the jobs of the topic. */
   daysKept(topic: string): number {
     const own = this.#inForce().filter(({ pattern, rule }) => covers(pattern, rule, { topic }))
-    return Math.min(...own.map(({ rule }) => rule.days ?? Infinity))
+    const hasGroup = [...this.state.groups.keys()].some((pattern) => matches(pattern, topic))
+    const strict = own.filter(({ rule }) => rule.alsoUnfinished || !hasGroup)
+    return Math.min(...strict.map(({ rule }) => rule.days ?? Infinity))
   }
 
   /** The least and the most that each figure of a group can be. */

@@ -33,6 +33,7 @@ import { ROLLBACKS } from './zoo/rollbacks.ts'
 import { RUNS } from './zoo/runs.ts'
 import { SLEEPS } from './zoo/sleeps.ts'
 import { SNAPSHOTS } from './zoo/snapshots.ts'
+import { SPARED_JOBS } from './zoo/spared-jobs.ts'
 import { STORE_IDS } from './zoo/store-ids.ts'
 
 export { editsOf, type Plant } from './zoo/plant.ts'
@@ -64,6 +65,7 @@ export const ZOO: readonly Plant[] = [
   ...PACKS,
   ...RUNS,
   ...JOBS,
+  ...SPARED_JOBS,
   ...ROLLBACKS,
   ...LATE_ATTEMPTS,
   ...QUICK_DUPLICATES,

@@ -40,8 +40,13 @@ const except = patterns.meta({
     'Topics or patterns that this rule leaves alone. If it is absent, a rule keeps the exceptions that it has; `[]` removes them.',
 })
 
+const also_unfinished = z.boolean().optional().meta({
+  description:
+    'The rule also deletes jobs that a consumer group has yet to run, as for a legal deadline. If it is absent, a rule stays as it is.',
+})
+
 const ruleSchema = z
-  .strictObject({ topic, ...limits, except })
+  .strictObject({ topic, ...limits, except, also_unfinished })
   .refine(
     ({ max_age_sec, max_bytes }) => max_age_sec !== undefined || max_bytes !== undefined,
     'needs max_age_sec or max_bytes',
@@ -78,6 +83,7 @@ export const changeRuleRequestSchema = z
       description: 'More topics or patterns that the rule leaves alone.',
     }),
     remove_except: patterns.meta({ description: 'Exceptions that the rule no longer has.' }),
+    also_unfinished,
     remove: z.boolean().optional().meta({
       description: 'Removes the rule. What it has forgotten stays forgotten.',
     }),
@@ -100,6 +106,17 @@ const standingRuleSchema = z.object({
   topic: z.string(),
   ...limits,
   except: z.array(z.string()).optional(),
+  also_unfinished: z.boolean().optional(),
+  waits_for: z
+    .array(z.object({ topic: z.string(), group: z.string() }))
+    .optional()
+    .meta({
+      description:
+        'The consumer groups in whose topics the rule keeps events beyond its limits, because of unfinished jobs or dead letters. At most 20, those with the oldest first.',
+    }),
+  spared_bytes: z.int().nonnegative().optional().meta({
+    description: 'With waits_for: the part of kept_bytes that is kept only for these groups.',
+  }),
   overrides: z.array(z.string()).optional().meta({
     description:
       'The topics of other rules. This one may forget events or ids that they would keep.',
@@ -136,6 +153,12 @@ const standingRuleSchema = z.object({
         .meta({ description: 'An estimate of the disk that their content frees on each node.' }),
       id_bytes: z.int().nonnegative().optional().meta({
         description: 'An estimate of the disk that their ids keep on each node, until they expire.',
+      }),
+      dead: z.int().positive().optional().meta({
+        description: 'The dead letters among them, of all consumer groups.',
+      }),
+      unfinished: z.int().positive().optional().meta({
+        description: 'With also_unfinished: the jobs among them that groups have yet to run.',
       }),
       scheduled: z.int().positive().optional().meta({
         description: 'Scheduled events that it would forget before their run_at, now or later.',

@@ -31,12 +31,13 @@ function amount(
 
 export function limitsText(rule: StandingRule | null): string {
   if (rule === null) return 'no rule'
-  const { max_age_sec, max_bytes, max_id_age_sec, except, paused } = rule
+  const { max_age_sec, max_bytes, max_id_age_sec, except, also_unfinished, paused } = rule
   return [
     max_age_sec && `at most ${ageText(max_age_sec)}`,
     max_bytes && `at most ${sizeText(max_bytes)}`,
     max_id_age_sec && `ids for ${ageText(max_id_age_sec)}`,
     except && `except ${except.join(' and ')}`,
+    also_unfinished && 'also unfinished jobs',
     paused && 'paused since a restore',
   ]
     .filter(Boolean)
@@ -55,6 +56,16 @@ export function standingText(rule: StandingRule): string {
   ]
     .filter(Boolean)
     .join(', ')
+}
+
+/** A line for each group that the rule waits for. */
+export function waitsOf({ waits_for = [], spared_bytes }: StandingRule, verb: string): string[] {
+  const lines = waits_for.map(
+    ({ topic, group }) => `${verb} for the jobs of the group ${group} of ${topic}`,
+  )
+  if (lines.length === 0 || spared_bytes === undefined) return lines
+  const remedy = 'run or discard those jobs, or remove a group that nobody needs (sekali queue)'
+  return [...lines, `keeps ${sizeText(spared_bytes)} beyond its limits for that; ${remedy}`]
 }
 
 export function warningsOf({ overrides = [], overridden_by = [] }: StandingRule): string[] {

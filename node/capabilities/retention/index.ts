@@ -4,7 +4,10 @@ import type { Backend } from '../../front/api.ts'
 import type { Capability } from '../../front/http/capability.ts'
 import { gauge } from '../../front/metrics/family.ts'
 import { ERASURE_LOG_FORMAT } from '../../machine/erasures/erasure.ts'
-import { RULES_WITHIN_LOG_FORMAT } from '../../machine/formats/log-format.ts'
+import {
+  RULES_WITHIN_LOG_FORMAT,
+  SPARED_JOBS_LOG_FORMAT,
+} from '../../machine/formats/log-format.ts'
 import type { Replicated } from '../../machine/records/replicated-records.ts'
 import { forgetRoutes } from './forget-routes.ts'
 import { Keeper } from './keeper.ts'
@@ -23,6 +26,8 @@ const FIRST_FORMAT = 2
 
 function formatOf(op: RetentionOp): number {
   if (op.type === 'set' && op.within !== undefined) return RULES_WITHIN_LOG_FORMAT
+  const terms = op.type === 'set' ? op.rules : op.type === 'change' ? [op] : []
+  if (op.type === 'kept' || terms.some((rule) => rule.alsoUnfinished)) return SPARED_JOBS_LOG_FORMAT
   const hasExceptions = op.type === 'set' && op.rules.some(({ except }) => except !== undefined)
   return hasExceptions || op.type === 'change' || op.type === 'erase'
     ? ERASURE_LOG_FORMAT
@@ -42,7 +47,7 @@ function storeErasuresAtOnce(backend: Backend): void {
 
 export const retention: Capability & Replicated = {
   replicated: {
-    create: (records) => new RetentionMachine(records),
+    create: (records, consumers) => new RetentionMachine(records, consumers),
     bytesMax: RETENTION_BYTES_MAX,
     formatOf,
     namesPositions: ({ type }: RetentionOp) => type !== 'set' && type !== 'change',
@@ -64,6 +69,16 @@ export const retention: Capability & Replicated = {
         sekali_retention_rules_paused: gauge(
           'Rules that a restore has paused.',
           () => machine.rules.filter(({ paused }) => paused).length,
+        ),
+        sekali_retention_rules_waiting: gauge(
+          '1 for each consumer group whose jobs keep a rule from deleting what exceeds its limits.',
+          () =>
+            machine.rules.flatMap(({ topic: rule, waiting }) =>
+              (machine.named(waiting) ?? []).map((group) => ({
+                labels: { rule, ...group },
+                value: 1,
+              })),
+            ),
         ),
         sekali_retention_fill_ratio: gauge(
           'How much of the room for rules is taken, from 0 to 1. At 1, no new rule can be set.',

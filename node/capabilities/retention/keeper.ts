@@ -5,10 +5,14 @@
 import { SekaliError } from '../../../client/errors.ts'
 import { JobHealth, type JobSurroundings } from '../../background/job-health.ts'
 import { type Duty, pauseAfter } from '../../background/pace.ts'
+import type { Consumer } from '../../machine/records/contract.ts'
 import type { Expired, Survey } from '../events/index.ts'
 import type { RetentionOp, Vote } from './ops.ts'
-import { needsRecount, type RetentionMachine, type StandingRule } from './retention-machine.ts'
-import { byAge, type Surveyor, type Verdict, verdictsOf } from './verdicts.ts'
+import { ReachedSearch } from './reached.ts'
+import type { RetentionMachine, StandingRule } from './retention-machine.ts'
+import { spares } from './sparing.ts'
+import { byAge, type Searched, type Surveyor, type Verdict, verdictsOf } from './verdicts.ts'
+import { limitsAgeAndSize } from './votes.ts'
 
 const LOOK_EVERY_MS = 10_000
 /** A new rule lets no id expire for so long. The lease of group/quick-duplicates.ts relies on this. */
@@ -25,13 +29,22 @@ type Surroundings = Surveyor &
     readonly vote: (op: RetentionOp) => Promise<unknown>
   }
 
+interface Opinion {
+  readonly rule: StandingRule
+  readonly vote: Vote['votes'][number]
+  /** False if the records have this vote already. */
+  readonly isNew: boolean
+  readonly isAll: boolean
+}
+
 export class Keeper {
   readonly health: JobHealth
   readonly #around: Surroundings
+  readonly #reached: ReachedSearch
   #nextMs = 0
   #isLooking = false
   /** A watermark stays at the last event of its scope. This spares the next look the other topics behind it. */
-  #searched = new Map<string, number>()
+  #searched = new Map<number, Searched>()
   /** By the number of a rule for ids, when its notice ends. */
   #noticeEndsMs = new Map<number, number>()
   /**
@@ -42,6 +55,7 @@ export class Keeper {
 
   constructor(around: Surroundings) {
     this.#around = around
+    this.#reached = new ReachedSearch(around)
     this.health = new JobHealth('retention', STALLED_AFTER_MS, around)
   }
 
@@ -62,13 +76,13 @@ export class Keeper {
     this.#isLooking = true
     try {
       const noticeEndMs = this.#giveNotice(rules, startMs)
-      const { votes, isAll } = await this.#look(rules, startMs)
+      const { isAll, ...ballot } = await this.#look(rules, startMs)
       const endMs = monotonicMs()
       const restedMs = endMs + pauseAfter(endMs - startMs, isAll ? COMPLETE : WHILE_MORE)
       this.#nextMs = isAll ? Math.max(Math.min(this.#nextMs, noticeEndMs), restedMs) : restedMs
       const voters = backend.voters()
-      const vote: Vote = { type: 'vote', node, members: voters.length, voters, votes }
-      if (votes.length > 0) await this.#around.vote(vote)
+      const vote: Vote = { type: 'vote', node, members: voters.length, voters, ...ballot }
+      if (vote.votes.length > 0) await this.#around.vote(vote)
       this.health.advanced()
     } catch (error) {
       // Without a leader, for example, the next look does it. A stop closes the store under a look.
@@ -90,36 +104,52 @@ export class Keeper {
   async #look(
     rules: readonly StandingRule[],
     startMs: number,
-  ): Promise<{ votes: Vote['votes']; isAll: boolean }> {
-    const { backend } = this.#around
+  ): Promise<Pick<Vote, 'votes' | 'reached'> & { isAll: boolean }> {
+    const { backend, machine } = this.#around
     const { nodeId } = backend.standing()
-    const votes: [rule: number, to: number, idsTo: number][] = []
-    let isAll = true
-    this.isAlone = rules.some(({ cut, votes: { [nodeId]: own = 0 } }) => own > cut)
-    const verdicts = await verdictsOf(this.#around, rules, SEARCH_MS, this.#searched)
-    this.#searched = new Map(
-      verdicts.flatMap(({ from, to, reached }, place) =>
-        to === from ? [[rules[place]!.scope.text, reached]] : [],
-      ),
-    )
+    this.isAlone = rules.some(({ due, votes: { [nodeId]: own = 0 } }) => own > due.to)
+    const surveyed = rules.map((rule) => ({ ...rule, searched: this.#searched.get(rule.number) }))
+    const verdicts = await verdictsOf(this.#around, surveyed, SEARCH_MS)
+    this.#searched = new Map(rules.map(({ number }, place) => [number, verdicts[place]!.searched]))
     const survey = backend.events.survey()
-    for (const [place, rule] of rules.entries()) {
-      const { number, scope, cut, idsCut, maxIdAgeSec } = rule
-      const own = Math.max(cut, rule.votes[nodeId] ?? 0)
-      const found = await this.#beyond(own, ownPart(rule, verdicts[place]!), survey, rule)
-      const ownIds = Math.max(idsCut, rule.idVotes?.[nodeId] ?? 0)
-      // Ids never go before their events, so there is nothing to look for behind the last of these.
-      const mayExpire = found.to > idsCut && startMs >= (this.#noticeEndsMs.get(number) ?? 0)
-      const idAge = { scope, maxAgeSec: mayExpire ? maxIdAgeSec : undefined }
-      const oldIds = await byAge(this.#around, survey, idAge, at(idsCut), SEARCH_MS)
-      const ids = await this.#beyond(ownIds, oldIds, survey, idAge)
-      // No reader is told of the watermark of ids, so it may pass the events of other topics.
-      const isNew = found.to !== own || ids.reached !== ownIds
-      if (isNew || needsRecount(rule, backend.voters().length))
-        votes.push([number, found.to, ids.reached])
-      isAll &&= found.isAll && ids.isAll
-    }
-    return { votes, isAll }
+    const opinions: Opinion[] = []
+    for (const [place, rule] of rules.entries())
+      opinions.push(await this.#opinionOf(rule, verdicts[place]!, survey, startMs))
+    const reached = await this.#reached.upTo(neededOf(machine.spared, opinions), SEARCH_MS)
+    const holds = machine.holds(reached.byGroup)
+    const members = backend.voters().length
+    const votes = opinions
+      .filter(({ rule, isNew }) => isNew || machine.needsRecount(rule, members, holds))
+      .map(({ vote }) => vote)
+    const isAll = reached.isAll && opinions.every(({ isAll }) => isAll)
+    return { votes, ...(reached.byGroup.size > 0 && { reached: [...reached.byGroup] }), isAll }
+  }
+
+  async #opinionOf(
+    rule: StandingRule,
+    verdict: Verdict,
+    survey: Survey,
+    startMs: number,
+  ): Promise<Opinion> {
+    const { backend, machine } = this.#around
+    const { nodeId } = backend.standing()
+    const { number, scope, due, maxIdAgeSec } = rule
+    const own = Math.max(due.to, rule.votes[nodeId] ?? 0)
+    const found = await this.#beyond(own, ownPart(rule, verdict), survey, rule)
+    const ownIds = Math.max(due.idsTo, rule.idVotes?.[nodeId] ?? 0)
+    // Ids never go before their events, so there is nothing to look for behind the last of these.
+    const mayExpire = found.to > due.idsTo && startMs >= (this.#noticeEndsMs.get(number) ?? 0)
+    const idAge = { scope, maxAgeSec: mayExpire ? maxIdAgeSec : undefined }
+    const oldIds = await byAge(this.#around, survey, idAge, at(due.idsTo), SEARCH_MS)
+    const ids = await this.#beyond(ownIds, oldIds, survey, idAge)
+    const isAll = found.isAll && ids.isAll
+    // No reader is told of the watermark of ids, so it may pass the events of other topics.
+    const vote = [number, found.to, ids.reached] as const
+    const isNew = found.to !== own || ids.reached !== ownIds
+    if (!machine.sparesJobs || !limitsAgeAndSize(rule)) return { rule, vote, isNew, isAll }
+    const agedTo = Math.min(verdict.agedTo, found.to)
+    const ownAged = Math.max(due.agedTo, rule.ageVotes?.[nodeId] ?? 0)
+    return { rule, vote: [...vote, agedTo], isNew: isNew || agedTo !== ownAged, isAll }
   }
 
   /**
@@ -134,8 +164,23 @@ export class Keeper {
 
 const at = (position: number) => ({ to: position, reached: position })
 
+/** For each group that a rule spares, the furthest position that can be due after this vote. */
+function neededOf(
+  groups: readonly Consumer[],
+  opinions: readonly Opinion[],
+): Map<Consumer, number> {
+  const needed = new Map<Consumer, number>()
+  for (const { rule, vote } of opinions) {
+    const to = Math.max(vote[1], rule.due.to, ...Object.values(rule.votes))
+    for (const group of groups) {
+      if (to > (needed.get(group) ?? 0) && spares(rule, group.pattern)) needed.set(group, to)
+    }
+  }
+  return needed
+}
+
 /** What others have forgotten moves this rule's cut only for the sake of its ids: each cut is purged. */
-function ownPart({ cut, maxIdAgeSec }: StandingRule, verdict: Verdict): Expired {
+function ownPart({ due, maxIdAgeSec }: StandingRule, verdict: Verdict): Expired {
   const hasFound = verdict.to > verdict.from
-  return hasFound || maxIdAgeSec !== undefined ? verdict : { ...verdict, to: cut }
+  return hasFound || maxIdAgeSec !== undefined ? verdict : { ...verdict, to: due.to }
 }

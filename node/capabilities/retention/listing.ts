@@ -4,17 +4,14 @@
 import type { ShownRule } from '../../../client/contract/api/retention.ts'
 import { nextTurn } from '../../front/admission/turns.ts'
 import type { Node } from '../../front/api.ts'
-import { placeAfter, type SchedulePlace } from '../../machine/formats/schedule-keys.ts'
 import { OneAtATime } from '../../util/one-at-a-time.ts'
-import { estimateDisk } from './disk-estimate.ts'
 import type { Terms } from './ops.ts'
-import type { RetentionMachine } from './retention-machine.ts'
-import { overrides, type ScopedRule, scopeOf } from './rules.ts'
-import { verdictsOf } from './verdicts.ts'
+import { previewOf } from './preview.ts'
+import type { RetentionMachine, Rule } from './retention-machine.ts'
+import { overrides, type ScopedRule, scopeOf, termsOf } from './rules.ts'
 
 /** Each rule is compared with all others, so 1,000 of them take several turns. */
 export const RULES_PER_TURN = 20
-const SCHEDULE_STEP_KEYS = 5_000
 
 export class Listing {
   readonly #node: Node
@@ -46,11 +43,13 @@ export class Listing {
       shown.push({
         ...{ topic, max_age_sec: maxAgeSec, max_bytes: maxBytes, max_id_age_sec: maxIdAgeSec },
         except: except?.length ? [...except] : undefined,
+        also_unfinished: rule.alsoUnfinished || undefined,
         forgotten_to: await this.#node.backend.events.forgottenTo(scope),
         ids_forgotten_to: maxIdAgeSec && this.#machine.cuts.ids.upToFor(scope),
         overrides: topicsOf(all.filter((other) => overrides(rule, other))),
         overridden_by: topicsOf(all.filter((other) => overrides(other, rule))),
         paused: rule.paused,
+        waits_for: this.#machine.named(rule.waiting),
       })
     }
     return shown
@@ -63,6 +62,9 @@ export class Listing {
     for (const [place, rule] of shown.entries()) {
       const scope = scopeOf(rules[place]!)
       rule.kept_bytes = await survey.keptBytes(scope, rule.forgotten_to)
+      const dueTo = this.#machine.ruleFor(rule.topic)?.waiting?.to
+      if (rule.waits_for !== undefined && dueTo !== undefined)
+        rule.spared_bytes = Math.max(0, rule.kept_bytes - (await survey.keptBytes(scope, dueTo)))
       rule.purged_to = events.purgedTo(scope.text)
     }
     return shown
@@ -79,62 +81,15 @@ export class Listing {
         rule.would_forget = { to: rule.forgotten_to, events: 0, bytes: 0, more: true }
         continue
       }
-      const [verdict] = await this.#searches.run(() =>
-        verdictsOf(this.#node, [scoped(rules[place]!)], untilMs - monotonicMs()),
-      )
-      const { to, events, bytes, isAll } = verdict!
-      const { scheduled, isCounted } = await this.#scheduledIn(rules[place]!, to, untilMs)
-      const forgotten = {
-        scope: scopeOf(rules[place]!),
-        after: rule.forgotten_to,
-        to,
-        events,
-        bytes,
-      }
-      const disk =
-        events > 0 &&
-        (await this.#searches.run(() => estimateDisk(this.#node.backend.events, forgotten)))
-      rule.would_forget = {
-        to,
-        events,
-        bytes,
-        ...disk,
-        ...(scheduled > 0 && { scheduled }),
-        more: !isAll || !isCounted,
-      }
+      const own = scoped(termsOf(rules[place]!))
+      const preview = () => previewOf(this.#node, this.#machine, own, untilMs)
+      Object.assign(rule, await this.#searches.run(preview))
     }
     return shown
   }
-
-  /** The events that the rule would forget before their time: now, up to `to`, or later by their age. */
-  async #scheduledIn(
-    rule: Terms,
-    to: number,
-    untilMs: number,
-  ): Promise<{ scheduled: number; isCounted: boolean }> {
-    const { backend, monotonicMs } = this.#node
-    const ageMs = 1_000 * (rule.maxAgeSec ?? Number.POSITIVE_INFINITY)
-    const topics = scopeOf(rule)
-    let scheduled = 0
-    let after: SchedulePlace | null = placeAfter(backend.events.dueToMs)
-    do {
-      const { events, next } = await backend.events.schedule({
-        topics,
-        after,
-        scanMax: SCHEDULE_STEP_KEYS,
-      })
-      for (const {
-        place: [runAtMs, position],
-        receivedAtMs,
-      } of events)
-        if (position <= to || receivedAtMs + ageMs <= runAtMs) scheduled += 1
-      after = next
-    } while (after !== null && monotonicMs() < untilMs)
-    return { scheduled, isCounted: after === null }
-  }
 }
 
-function scoped(rule: Terms): ScopedRule & { readonly paused?: true } {
+function scoped(rule: Terms): ScopedRule & Pick<Rule, 'paused' | 'waiting'> {
   return { ...rule, scope: scopeOf(rule) }
 }
 

@@ -2,8 +2,9 @@
 // never remove a field (see node/machine/README.md).
 
 import type { Erasure } from '../../machine/erasures/erasure.ts'
+import type { Kept } from '../../machine/erasures/kept.ts'
 
-export type RetentionOp = SetRules | ChangeRule | Vote | Erase | ForgetTopic | ForgetEvents
+export type RetentionOp = SetRules | ChangeRule | Vote | Erase | Kept | ForgetTopic | ForgetEvents
 
 export interface Limits {
   readonly maxAgeSec?: number | undefined
@@ -16,9 +17,11 @@ export interface Terms extends Limits {
   readonly topic: string
   /** Log format 3. */
   readonly except?: readonly string[] | undefined
+  /** Log format 11. The rule does not wait for consumer groups. */
+  readonly alsoUnfinished?: boolean | undefined
 }
 
-/** Replaces all rules. One without `except` keeps the exceptions that it has. */
+/** Replaces all rules. One without `except` or `alsoUnfinished` keeps what it has of these. */
 export interface SetRules {
   readonly type: 'set'
   readonly rules: readonly Terms[]
@@ -35,6 +38,7 @@ export interface ChangeRule {
   readonly maxIdAgeSec?: number | null | undefined
   readonly addExcept?: readonly string[] | undefined
   readonly removeExcept?: readonly string[] | undefined
+  readonly alsoUnfinished?: boolean | undefined
   readonly remove?: boolean | undefined
 }
 
@@ -52,7 +56,10 @@ export interface Vote {
   readonly members: number
   /** Their names. From log format 3 on, the votes of others are dropped. */
   readonly voters?: readonly string[]
-  readonly votes: readonly (readonly [rule: number, to: number, idsTo: number])[]
+  /** `agedTo` comes with log format 11, for a rule that limits both age and size. */
+  readonly votes: readonly (readonly [rule: number, to: number, idsTo: number, agedTo?: number])[]
+  /** Log format 11 (reached.ts). A group that is absent has reached nothing. */
+  readonly reached?: readonly (readonly [group: number, to: number])[]
 }
 
 export interface ForgetTopic {

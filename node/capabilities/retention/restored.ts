@@ -15,6 +15,8 @@ import {
   withLine,
 } from '../../machine/erasures/erasure.ts'
 import { hasExceptions } from '../../machine/erasures/scope.ts'
+import { SPARED_JOBS_LOG_FORMAT } from '../../machine/formats/log-format.ts'
+import { PART } from './partial-cuts.ts'
 import { ELECTORATE, EVENT, type TopicRecord } from './retention-machine.ts'
 
 export interface RestoredRetention {
@@ -46,14 +48,15 @@ export function restoredRetention(restoring: Restoring): RestoredRetention {
   let format = erasures.length > 0 ? ERASURE_LOG_FORMAT : 0
   if (erasures.length > 0) add(TOTALS_KEY, erasures.reduce(withLine, NO_ERASURES))
   for (const [key, record] of cutsOf(restoring)) {
-    if (hasExceptions(key)) format = ERASURE_LOG_FORMAT
+    if (hasExceptions(key)) format = Math.max(format, ERASURE_LOG_FORMAT)
+    if (key.startsWith(PART)) format = SPARED_JOBS_LOG_FORMAT
     if (typeof record === 'number' || record.rule === undefined) {
       add(key, record)
       continue
     }
-    const { idVotes: _, ...rule } = record.rule
+    const { idVotes: _ids, ageVotes: _ages, waiting: _waiting, ...rule } = record.rule
     add(key, { ...record, rule: { ...rule, votes: {}, ...(pausesRules && { paused: true }) } })
-    if (pausesRules) format = ERASURE_LOG_FORMAT
+    if (pausesRules) format = Math.max(format, ERASURE_LOG_FORMAT)
   }
   return { records, erasures, format }
 }

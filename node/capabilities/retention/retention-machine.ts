@@ -1,11 +1,11 @@
 // Keeps the rules of retention, and what is forgotten because of them or because a client has asked
 // for it.
 //
-// The age of an event depends on a clock, and the clock of one node can be wrong. So each node says up
-// to which position it would forget, and events go only when more than half of the voters agree.
-// The voters are those at the vote's place in the log, whatever its node knew when it cast the vote.
+// The votes say what is due (votes.ts), and the consumer groups how much of it can go (sparing.ts).
+// Voters and groups are those at the vote's place in the log, whatever its node knew when it cast the vote.
 
-import { RETENTION_RULES_MAX } from '../../../client/contract/api/retention.ts'
+import { isDeepStrictEqual } from 'node:util'
+import { RETENTION_RULES_MAX, type ShownRule } from '../../../client/contract/api/retention.ts'
 import { Cuts } from '../../machine/erasures/cuts.ts'
 import {
   ERASURE_LOG_FORMAT,
@@ -16,8 +16,15 @@ import {
   TOTALS_KEY,
   withLine,
 } from '../../machine/erasures/erasure.ts'
+import type { Kept } from '../../machine/erasures/kept.ts'
 import { Scope, scopeText } from '../../machine/erasures/scope.ts'
-import { type Machine, type Records, Refusal } from '../../machine/records/contract.ts'
+import { SPARED_JOBS_LOG_FORMAT } from '../../machine/formats/log-format.ts'
+import {
+  type Consumer,
+  type Machine,
+  type Records,
+  Refusal,
+} from '../../machine/records/contract.ts'
 import type {
   ChangeRule,
   ForgetEvents,
@@ -27,7 +34,11 @@ import type {
   Terms,
   Vote,
 } from './ops.ts'
+import { PART, PartialCuts } from './partial-cuts.ts'
 import { changed, faultOf, type ScopedRule, termsOf } from './rules.ts'
+import { type Due, type Hold, holdOf, planOf, type Waiting } from './sparing.ts'
+import { voidLimitRefusal } from './void-limits.ts'
+import { type Ballots, dueAfter, only, type Votes } from './votes.ts'
 import { listAfter } from './within.ts'
 
 /** For a scope. It stays when the rule is removed, because a cut never falls. */
@@ -38,19 +49,18 @@ export interface TopicRecord {
   readonly rule?: Rule
 }
 
-export interface Rule extends Limits {
+export interface Rule extends Limits, Ballots {
   /** A changed rule gets another number, so that old votes do not count. */
   readonly number: number
-  /** By the id of the node. */
-  readonly votes: Votes
-  readonly idVotes?: Votes
+  readonly alsoUnfinished?: true
   /** Set by a restore that undoes a mistake, until the rule is changed. */
   readonly paused?: true
+  /** Only while more is due than the scope's cut. A changed rule decides anew what is due. */
+  readonly waiting?: Waiting
 }
 
-type Votes = Readonly<Record<string, number>>
-
-export interface StandingRule extends Rule, ScopedRule {
+export interface StandingRule extends Rule, Omit<ScopedRule, 'alsoUnfinished'> {
+  readonly due: Due
   readonly cut: number
   readonly idsCut: number
 }
@@ -76,11 +86,15 @@ const EVENT_BYTES_MAX = 64
 export class RetentionMachine implements Machine<RetentionOp, RetentionResult> {
   readonly cuts = new Cuts()
   readonly #records: Records<RetentionRecord>
+  readonly #consumers: () => readonly Consumer[]
+  readonly #parts: PartialCuts
   /** By topic, without the exceptions. */
   readonly #rules = new Map<string, StandingRule>()
 
-  constructor(records: Records<RetentionRecord>) {
+  constructor(records: Records<RetentionRecord>, consumers: () => readonly Consumer[]) {
     this.#records = records
+    this.#consumers = consumers
+    this.#parts = new PartialCuts(records, this.cuts)
   }
 
   /** In the order of their topics. */
@@ -99,9 +113,46 @@ export class RetentionMachine implements Machine<RetentionOp, RetentionResult> {
     return false
   }
 
-  /** A program that does not know exceptions sends the list of rules back without them. */
-  withStandingExceptions(rule: Terms): Terms {
-    return { ...rule, except: rule.except ?? this.ruleFor(rule.topic)?.except }
+  get consumers(): readonly Consumer[] {
+    return this.#consumers()
+  }
+
+  get sparesJobs(): boolean {
+    return this.#records.format >= SPARED_JOBS_LOG_FORMAT
+  }
+
+  /** The groups for which rules wait, unless they say `alsoUnfinished`. */
+  get spared(): readonly Consumer[] {
+    return this.sparesJobs ? this.consumers : []
+  }
+
+  /** `reached`: by the number of a group (reached.ts). */
+  holds(reached: ReadonlyMap<number, number>): Hold[] {
+    return this.spared.map((consumer) => holdOf(consumer, reached.get(consumer.number) ?? 0))
+  }
+
+  /** Without groups that were removed since the last vote. */
+  named(waiting: Waiting | null | undefined): ShownRule['waits_for'] {
+    if (!waiting) return undefined
+    const byNumber = new Map(this.consumers.map((consumer) => [consumer.number, consumer]))
+    const present = waiting.groups.flatMap((number) => byNumber.get(number) ?? [])
+    if (present.length === 0) return undefined
+    return present.map(({ pattern, name }) => ({ topic: pattern.text, group: name }))
+  }
+
+  /** True if the standing votes would change something, because groups have gone on or there are fewer voters. */
+  needsRecount(rule: StandingRule, members: number, holds: readonly Hold[]): boolean {
+    const { whole, parts, waiting } = planOf(rule, dueAfter(rule.due, rule, members), holds)
+    if (whole.cut > rule.cut || whole.idsCut > rule.idsCut) return true
+    if (!isDeepStrictEqual(waiting, rule.waiting ?? null)) return true
+    return parts.some((part) => this.#parts.wouldMove(part, [...this.#rules.values()]))
+  }
+
+  /** A program that does not know these terms sends the list of rules back without them. */
+  withStandingTerms(rule: Terms): Terms {
+    const standing = this.ruleFor(rule.topic)
+    const { except = standing?.except, alsoUnfinished = standing?.alsoUnfinished } = rule
+    return { ...rule, except, alsoUnfinished }
   }
 
   /** True from the log format on that has `erase`, `change` and exceptions. */
@@ -126,6 +177,8 @@ export class RetentionMachine implements Machine<RetentionOp, RetentionResult> {
         return this.#vote(op)
       case 'erase':
         return this.#erase(op.erasure)
+      case 'kept':
+        return this.#checkKept(op)
       case 'forgetTopic':
         return this.#forgetTopic(op)
       case 'forgetEvents':
@@ -141,10 +194,11 @@ export class RetentionMachine implements Machine<RetentionOp, RetentionResult> {
     // A learner does not take its vote back, so the vote must not return when it is promoted again.
     for (const { scope } of this.rules) {
       const record = this.#recordOf(scope.text)
-      const { votes, idVotes } = record.rule!
+      const { votes, idVotes, ageVotes } = record.rule!
       const kept = {
         votes: only(votes, voters),
         ...(idVotes && { idVotes: only(idVotes, voters) }),
+        ...(ageVotes && { ageVotes: only(ageVotes, voters) }),
       }
       this.#put(scope.text, { ...record, rule: { ...record.rule!, ...kept } })
     }
@@ -157,17 +211,19 @@ export class RetentionMachine implements Machine<RetentionOp, RetentionResult> {
   load(): void {
     this.cuts.clear()
     this.#rules.clear()
+    this.#parts.clear()
     for (const [key, record] of this.#records.entries()) {
       if (typeof record === 'number') this.cuts.forget(Number(key.slice(EVENT.length)), record)
+      else if (key.startsWith(PART)) this.#parts.load(key, record as TopicRecord)
       else if ('cut' in record) this.#remember(key.slice(TOPIC.length), record)
     }
   }
 
   #set(given: readonly Terms[]): null | Refusal {
-    const rules = given.map((rule) => this.withStandingExceptions(rule))
+    const rules = given.map((rule) => this.withStandingTerms(rule))
     const topics = new Set(rules.map(({ topic }) => topic))
-    const full = this.#makeRoom(rules)
-    if (full !== null) return full
+    const refusal = this.#voidLimitIn(rules) ?? this.#makeRoom(rules)
+    if (refusal !== null) return refusal
     for (const rule of this.rules) if (!topics.has(rule.topic)) this.#remove(rule)
     for (const rule of rules) if (!this.#isInForce(rule)) this.#start(rule)
     return null
@@ -182,29 +238,42 @@ export class RetentionMachine implements Machine<RetentionOp, RetentionResult> {
       const detail = `there are ${RETENTION_RULES_MAX} rules already; remove one`
       return new Refusal('invalid_request', detail, { field: 'topic' })
     }
-    const full = after && this.#makeRoom([after])
-    if (full) return full
+    const others = this.rules.filter((rule) => rule !== before)
+    const refusal = after && (this.#voidLimitIn([...others, after]) ?? this.#makeRoom([after]))
+    if (refusal) return refusal
     if (after === null) before && this.#remove(before)
     else if (before?.paused || !this.#isInForce(after)) this.#start(after)
     return before && { ...termsOf(before), ...(before.paused && { paused: true }) }
   }
 
-  #isInForce({ topic, except, maxAgeSec, maxBytes, maxIdAgeSec }: Terms): boolean {
+  #voidLimitIn(after: readonly Terms[]): Refusal | null {
+    return this.sparesJobs ? voidLimitRefusal(this.rules, after) : null
+  }
+
+  #isInForce({ topic, except, maxAgeSec, maxBytes, maxIdAgeSec, alsoUnfinished }: Terms): boolean {
     const known = this.ruleFor(topic)
     return (
       known?.scope.text === scopeText(topic, except) &&
       known.maxAgeSec === maxAgeSec &&
       known.maxBytes === maxBytes &&
-      known.maxIdAgeSec === maxIdAgeSec
+      known.maxIdAgeSec === maxIdAgeSec &&
+      !known.alsoUnfinished === !alsoUnfinished
     )
   }
 
-  #start({ topic, except, maxAgeSec, maxBytes, maxIdAgeSec }: Terms): void {
+  #start({ topic, except, maxAgeSec, maxBytes, maxIdAgeSec, alsoUnfinished }: Terms): void {
     const scope = scopeText(topic, except)
     const known = this.ruleFor(topic)
     if (known !== null && known.scope.text !== scope) this.#remove(known)
     const number = this.#records.nextNumber()
-    const rule = { number, maxAgeSec, maxBytes, maxIdAgeSec, votes: {} }
+    const rule = {
+      number,
+      maxAgeSec,
+      maxBytes,
+      maxIdAgeSec,
+      votes: {},
+      ...(alsoUnfinished && { alsoUnfinished }),
+    }
     this.#put(scope, { ...this.#recordOf(scope), rule })
   }
 
@@ -218,30 +287,53 @@ export class RetentionMachine implements Machine<RetentionOp, RetentionResult> {
     this.#erase({ topic, from: 0, to: cut })
   }
 
-  #vote({ node, votes, ...said }: Vote): null {
+  #vote({ node, votes, reached, ...said }: Vote): null {
     const present = this.#electorate?.voters
     const members = present?.length ?? said.members
     const voters = this.hasErasureLog ? (present ?? said.voters) : undefined
     const byRule = new Map(votes.map(([rule, ...positions]) => [rule, positions]))
     const withOwn = (others: Votes | undefined, to: number): Votes =>
       only({ ...others, [node]: to }, voters)
-    for (const { number, scope } of this.rules) {
-      const [to, idsTo] = byRule.get(number) ?? []
+    const holds = this.holds(new Map(reached))
+    for (const standing of this.rules) {
+      const [to, idsTo, agedTo] = byRule.get(standing.number) ?? []
       if (to === undefined || idsTo === undefined) continue
-      const record = this.#recordOf(scope.text)
-      const rule = record.rule!
-      const all = withOwn(rule.votes, to)
-      const cut = Math.max(record.cut, agreed(all, members))
-      if (rule.maxIdAgeSec === undefined) {
-        this.#put(scope.text, { ...record, cut, rule: { ...rule, votes: all } })
-        continue
+      const { waiting: _, ...rule } = this.#recordOf(standing.scope.text).rule!
+      const voted = {
+        ...rule,
+        votes: withOwn(rule.votes, to),
+        ...(rule.maxIdAgeSec !== undefined && { idVotes: withOwn(rule.idVotes, idsTo) }),
+        ...(agedTo !== undefined && { ageVotes: withOwn(rule.ageVotes, agedTo) }),
       }
-      const idVotes = withOwn(rule.idVotes, idsTo)
-      // An id stays at least as long as its event.
-      const idsCut = Math.max(record.idsCut ?? 0, Math.min(cut, agreed(idVotes, members)))
-      this.#put(scope.text, { cut, idsCut, rule: { ...rule, votes: all, idVotes } })
+      this.#cut(standing, voted, dueAfter(standing.due, voted, members), holds)
+    }
+    for (const text of this.#parts.deleteCovered([...this.#rules.values()])) {
+      if (this.#records.get(TOPIC + text) === undefined) this.cuts.deleteCovered(text)
     }
     return null
+  }
+
+  #cut(standing: StandingRule, voted: Rule, due: Due, holds: readonly Hold[]): void {
+    const { whole, parts, waiting } = planOf(standing, due, holds)
+    const { scope, cut, idsCut } = whole
+    const rule = waiting === null ? voted : { ...voted, waiting }
+    const expiresIds = rule.maxIdAgeSec !== undefined
+    const record = expiresIds ? { cut, idsCut, rule } : { ...this.#recordOf(scope.text), cut, rule }
+    this.#put(scope.text, record)
+    for (const part of parts) this.#parts.move(part, [...this.#rules.values()])
+  }
+
+  /** `cuts` keeps the watermark of a removed rule until the node restarts, so no decision may read it. */
+  #checkKept({ events }: Kept): null | Refusal {
+    const all = [...this.#rules.values(), ...this.#parts.all]
+    const positions = events.flatMap(([topic, own]) => {
+      const cuts = all.filter(({ scope }) => scope.matches(topic)).map(({ cut }) => cut)
+      const cut = Math.max(0, ...cuts)
+      return own.filter((position) => position <= cut)
+    })
+    if (positions.length === 0) return null
+    const facts = { field: 'positions', positions }
+    return new Refusal('invalid_request', 'the events at these positions were deleted', facts)
   }
 
   #erase(erasure: Erasure): null {
@@ -333,28 +425,10 @@ export class RetentionMachine implements Machine<RetentionOp, RetentionResult> {
     const scope = new Scope(text)
     const topic = scope.pattern.text
     const except = scope.except.length > 0 && { except: scope.except.map((one) => one.text) }
-    this.#rules.set(topic, { ...rule, ...except, topic, scope, cut, idsCut })
+    const { to = cut, agedTo = cut, idsTo = idsCut } = rule.waiting ?? {}
+    const due = { to: Math.max(cut, to), agedTo, idsTo }
+    this.#rules.set(topic, { ...rule, ...except, topic, scope, cut, idsCut, due })
   }
-}
-
-/** True if the standing votes would move a cut, because there are fewer voters than at the last count. */
-export function needsRecount(
-  { votes, idVotes = {}, cut, idsCut }: StandingRule,
-  voters: number,
-): boolean {
-  return agreed(votes, voters) > cut || Math.min(cut, agreed(idVotes, voters)) > idsCut
-}
-
-function only(votes: Votes, voters: readonly string[] | undefined): Votes {
-  return Object.fromEntries(
-    Object.entries(votes).filter(([node]) => voters?.includes(node) ?? true),
-  )
-}
-
-/** The highest position for which more than half of the voters have voted. */
-function agreed(votes: Votes, members: number): number {
-  const highestFirst = Object.values(votes).sort((one, other) => other - one)
-  return highestFirst[Math.floor(members / 2)] ?? 0
 }
 
 const bytesOf = (topic: string): number => JSON.stringify(topic).length + RECORD_BYTES_MAX

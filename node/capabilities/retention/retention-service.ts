@@ -14,6 +14,7 @@ import type { ChangeRule, RetentionOp, Terms } from './ops.ts'
 import { RetentionMachine } from './retention-machine.ts'
 import { type IdToErase, positionsToErase } from './rights.ts'
 import { changed, faultOf, termsOf } from './rules.ts'
+import { voidLimitRefusal } from './void-limits.ts'
 
 /** Log entries contain this name. Do not change it, or nodes cannot read their old entries. */
 const RETENTION = 'retention'
@@ -70,7 +71,14 @@ export class RetentionService extends RecordsService<RetentionOp, RetentionMachi
     await waitForEarlierWrites(this.node.backend, this.deadline())
     const foreseen = this.#changed(this.machine.ruleFor(change.topic), change)
     if (foreseen.after !== null) refuseFault(foreseen.after)
+    this.refuseVoidLimit(foreseen.all)
     return foreseen
+  }
+
+  /** For a preview. `after`: all rules after the change. */
+  refuseVoidLimit(after: readonly Terms[]): void {
+    const refusal = voidLimitRefusal(this.machine.rules, after)
+    if (refusal !== null) throw new SekaliError(refusal.code, refusal.detail, refusal.facts)
   }
 
   #changed(before: Terms | null, change: ChangeRule): Changed {

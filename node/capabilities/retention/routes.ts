@@ -43,6 +43,7 @@ export function retentionRoutes(node: Node, service: RetentionService, loan: Loa
           'but their ids stay, so publishing them again gives `duplicate`, unless the rule has `max_id_age_sec`. This ' +
           'cannot be undone. An age counts from ' +
           '`received_at`. Events go only when more than half of the nodes agree, so one wrong clock deletes nothing. ' +
+          'A rule spares the jobs that a consumer group has yet to run, unless it has `also_unfinished`. ' +
           'A client that has the right for only some topics replaces, and gets back, only the rules within those.',
         answer: retentionAnswerSchema,
         problems: [...WRITES, 'limit_reached', 'other_shard'],
@@ -60,8 +61,9 @@ export function retentionRoutes(node: Node, service: RetentionService, loan: Loa
           if (index % RULES_PER_TURN === RULES_PER_TURN - 1) await nextTurn()
         }
         if (c.req.valid('query').dry_run !== undefined) {
-          const foreseen = rules.map((rule) => machine.withStandingExceptions(rule))
+          const foreseen = rules.map((rule) => machine.withStandingTerms(rule))
           const all = within && [...foreseen, ...splitBy(within, machine.rules).outside]
+          service.refuseVoidLimit(all ?? foreseen)
           return c.json<RetentionAnswer>({ rules: await listing.previews(foreseen, all) })
         }
         const audit = new Audit(node, caller, 'set_rules', { ...c.req.valid('json'), within })
@@ -79,8 +81,8 @@ export function retentionRoutes(node: Node, service: RetentionService, loan: Loa
         summary: 'Set, change or remove one rule',
         description:
           'Limits that the request does not name stay, and `null` removes one. Other rules are untouched, also under ' +
-          'concurrent requests. All rules that match a topic apply: `overrides` and `overridden_by` name those that ' +
-          'conflict with this one. Any change resumes a paused rule. You can safely repeat the request.',
+          'concurrent requests. All rules that match a topic apply, so a change is refused if it would leave a limit ' +
+          'of a rule without effect. Any change resumes a paused rule. You can safely repeat the request.',
         answer: changeRuleResponseSchema,
         problems: [...WRITES, 'limit_reached', 'other_shard'],
       }),
@@ -134,14 +136,15 @@ function refuseTooManyLevels(rules: readonly Terms[]): void {
 
 function termsIn(rule: SetRetentionRequest['rules'][number]): Terms {
   const { topic, except, max_age_sec, max_bytes, max_id_age_sec } = rule
-  return { topic, maxAgeSec: max_age_sec, maxBytes: max_bytes, maxIdAgeSec: max_id_age_sec, except }
+  const limits = { maxAgeSec: max_age_sec, maxBytes: max_bytes, maxIdAgeSec: max_id_age_sec }
+  return { topic, ...limits, except, alsoUnfinished: rule.also_unfinished }
 }
 
 function changeIn(request: ChangeRuleRequest): ChangeRule {
   const { topic, remove, max_age_sec, max_bytes, max_id_age_sec } = request
   return {
     type: 'change',
-    ...{ topic, remove },
+    ...{ topic, remove, alsoUnfinished: request.also_unfinished },
     ...{ maxAgeSec: max_age_sec, maxBytes: max_bytes, maxIdAgeSec: max_id_age_sec },
     ...{ addExcept: request.add_except, removeExcept: request.remove_except },
   }

@@ -8,8 +8,13 @@ import type { ChangeRule, Terms } from './ops.ts'
 export const scopeOf = ({ topic, except }: Terms): Scope => new Scope(scopeText(topic, except))
 
 /** Without what else `rule` carries. */
-export function termsOf({ topic, maxAgeSec, maxBytes, maxIdAgeSec, except }: Terms): Terms {
-  return { topic, maxAgeSec, maxBytes, maxIdAgeSec, ...(except?.length && { except }) }
+export function termsOf(rule: Terms): Terms {
+  const { topic, maxAgeSec, maxBytes, maxIdAgeSec, except, alsoUnfinished } = rule
+  return {
+    ...{ topic, maxAgeSec, maxBytes, maxIdAgeSec },
+    ...(except?.length && { except }),
+    ...(alsoUnfinished && { alsoUnfinished }),
+  }
 }
 
 /** Null if there is no rule afterwards. */
@@ -25,6 +30,7 @@ export function changed(before: Terms | null, change: Omit<ChangeRule, 'type'>):
     maxBytes: limit('maxBytes'),
     maxIdAgeSec: limit('maxIdAgeSec'),
     except: [...except].sort(),
+    alsoUnfinished: change.alsoUnfinished ?? before?.alsoUnfinished,
   })
 }
 

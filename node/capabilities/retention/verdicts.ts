@@ -3,36 +3,44 @@
 import type { Node } from '../../front/api.ts'
 import type { Expired, Survey } from '../events/index.ts'
 import type { ScopedRule } from './rules.ts'
+import type { Due } from './sparing.ts'
 
 export type Surveyor = Pick<Node, 'backend' | 'monotonicMs' | 'wallMs'>
 
+/** For each limit: the scope has no event between what is due by it and this position. */
+export interface Searched {
+  readonly age: number
+  readonly size: number
+}
+
 export interface Verdict extends Expired {
-  /** All its events up to here are forgotten already. */
+  /** All its events up to here are forgotten or due already. */
   readonly from: number
+  /** By the age limit alone. */
+  readonly agedTo: number
+  readonly searched: Searched
+}
+
+/** A rule that is in force goes on where its last look has ended. */
+export interface SurveyedRule extends ScopedRule {
+  readonly due?: Due
+  readonly searched?: Searched | undefined
 }
 
 /**
  * In the order of `rules`. Each search goes on for at least `searchMs`, and longer than it took to begin.
  *
  * All ages come first, then the sizes from small to large. So a size limit does not count the bytes that
- * a stricter rule is about to forget.
- *
- * `searched`, by scope: it has no event between its watermark and this position.
+ * a stricter rule is about to forget. Nor does it count those that are due, and spared for a group.
  */
 export async function verdictsOf(
   around: Surveyor,
-  rules: readonly ScopedRule[],
+  rules: readonly SurveyedRule[],
   searchMs: number,
-  searched: ReadonlyMap<string, number> = new Map(),
 ): Promise<Verdict[]> {
-  const { events } = around.backend
-  const survey = events.survey()
-  const verdicts = new Map<ScopedRule, Verdict>()
-  for (const rule of rules) {
-    const from = await events.forgottenTo(rule.scope)
-    const start = { to: from, reached: Math.max(from, searched.get(rule.scope.text) ?? 0) }
-    verdicts.set(rule, { ...(await byAge(around, survey, rule, start, searchMs)), from })
-  }
+  const survey = around.backend.events.survey()
+  const verdicts = new Map<SurveyedRule, Verdict>()
+  for (const rule of rules) verdicts.set(rule, await agedVerdict(around, survey, rule, searchMs))
   for (const [{ scope }, { to }] of verdicts) survey.assume(scope.text, to)
   const sized = rules.filter(({ maxBytes }) => maxBytes !== undefined)
   for (const rule of sized.sort((one, other) => one.maxBytes! - other.maxBytes!)) {
@@ -43,10 +51,32 @@ export async function verdictsOf(
     const found = mustWait
       ? { ...aged, isAll: false }
       : await bySize(around, survey, rule, aged, searchMs)
-    verdicts.set(rule, { ...aged, ...found })
+    const searched = { ...aged.searched, size: found.to === aged.from ? found.reached : 0 }
+    verdicts.set(rule, { ...aged, ...found, searched })
     survey.assume(rule.scope.text, found.to)
   }
   return [...verdicts.values()]
+}
+
+/** Dead letters that a size limit has spared grow old later, so the search by age can begin before what is due. */
+async function agedVerdict(
+  around: Surveyor,
+  survey: Survey,
+  rule: SurveyedRule,
+  searchMs: number,
+): Promise<Verdict> {
+  const { due, searched: { age, size } = { age: 0, size: 0 } } = rule
+  const forgottenTo = await around.backend.events.forgottenTo(rule.scope)
+  const agedFrom = Math.max(forgottenTo, due?.agedTo ?? 0)
+  const from = Math.max(forgottenTo, due?.to ?? 0)
+  const start = { to: agedFrom, reached: Math.max(agedFrom, age) }
+  const aged = await byAge(around, survey, rule, start, searchMs)
+  const to = Math.max(from, aged.to)
+  return {
+    ...aged,
+    ...{ from, to, agedTo: aged.to, reached: Math.max(to, aged.reached, size) },
+    searched: { age: aged.to === agedFrom ? aged.reached : 0, size },
+  }
 }
 
 export function byAge(

@@ -14,7 +14,7 @@ export class RecordsService<Op, State extends object, Of extends ServiceNode = S
   readonly #startId: string
   #requests = 0
 
-  constructor(capability: string, kind: new (records: never) => State, node: Of) {
+  constructor(capability: string, kind: new (...parts: never) => State, node: Of) {
     this.#capability = capability
     this.machine = node.backend.machine(kind)
     this.node = node

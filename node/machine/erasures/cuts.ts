@@ -62,6 +62,12 @@ export class Cuts {
     if (moved.includes(true)) this.version += 1
   }
 
+  /** Only for a scope whose events and ids other cuts cover. */
+  deleteCovered(text: string): void {
+    this.#contents.delete(text)
+    this.#ids.delete(text)
+  }
+
   forget(position: number, number: number): void {
     this.#single.set(position, number)
     this.version += 1

@@ -38,17 +38,18 @@ export class Scope {
 
   /** True only if every topic of `other` is in this scope. */
   covers(other: Scope): boolean {
-    const leavesOut = (own: TopicPattern) => own.overlaps(other.pattern) && !other.#excepts(own)
+    const leavesOut = (own: TopicPattern) => own.overlaps(other.pattern) && !other.excepts(own)
     return this.pattern.covers(other.pattern) && !this.except.some(leavesOut)
   }
 
   /** False only if no topic is in both. */
   overlaps(other: Scope): boolean {
     if (!this.pattern.overlaps(other.pattern)) return false
-    return !this.#excepts(other.pattern) && !other.#excepts(this.pattern)
+    return !this.excepts(other.pattern) && !other.excepts(this.pattern)
   }
 
-  #excepts(pattern: TopicPattern): boolean {
+  /** True if one exception has all topics of the pattern. */
+  excepts(pattern: TopicPattern): boolean {
     return this.except.some((one) => one.covers(pattern))
   }
 }

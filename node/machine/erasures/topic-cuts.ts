@@ -43,6 +43,12 @@ export class TopicCuts {
     return true
   }
 
+  /** Only for a cut that others cover, so the cut of no topic changes. */
+  delete(text: string): void {
+    this.#exact.delete(text)
+    if (this.#wide.delete(text)) this.#byTopic.clear()
+  }
+
   clear(): void {
     for (const part of [this.#exact, this.#wide, this.#byTopic]) part.clear()
     this.#highest = 0

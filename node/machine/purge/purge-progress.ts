@@ -4,6 +4,9 @@
 // after a crash, a step finds nothing left to change, but the old content is still in a table.
 
 import type { SortedStore, StoreBatch } from '../../leveldb/sorted-store.ts'
+import { coveredTo, type Watermark } from '../erasures/covering.ts'
+import type { Cuts } from '../erasures/cuts.ts'
+import { Scope } from '../erasures/scope.ts'
 import { PURGED_KEY, UNCOMPACTED_KEY } from '../formats/keys.ts'
 
 /**
@@ -51,10 +54,17 @@ export class PurgeProgress {
     return this.erased > erasures || [...this.contents].some(passes)
   }
 
-  /** Drops the places that finished erasures have left. */
+  /** A rule gets new scopes as other groups lag. Each begins where the earlier ones have purged its topics. */
+  inherit(cuts: Cuts): void {
+    inheritIn(this.contents, cuts.all())
+    inheritIn(this.ids, cuts.ids.all())
+  }
+
+  /** Drops the places that finished erasures and covered watermarks have left. */
   keepOnly(scopes: readonly string[]): void {
     const kept = new Set([SINGLE, ...scopes])
-    for (const scope of this.contents.keys()) if (!kept.has(scope)) this.contents.delete(scope)
+    for (const places of [this.contents, this.ids])
+      for (const scope of places.keys()) if (!kept.has(scope)) places.delete(scope)
   }
 
   noteChanged(position: number): void {
@@ -75,5 +85,17 @@ export class PurgeProgress {
     batch.put(PURGED_KEY, Buffer.from(JSON.stringify(places)))
     batch.del(UNCOMPACTED_KEY)
     this.uncompacted = []
+  }
+}
+
+function inheritIn(places: Map<string, number>, cuts: Iterable<readonly [string, number]>): void {
+  const fresh = [...cuts].filter(([text]) => !places.has(text))
+  if (fresh.length === 0) return
+  const purged = [...places]
+    .filter(([text]) => text !== SINGLE)
+    .map(([text, place]): Watermark => [new Scope(text), place])
+  for (const [text, to] of fresh) {
+    const place = Math.min(to, coveredTo(new Scope(text), purged))
+    if (place > 0) places.set(text, place)
   }
 }

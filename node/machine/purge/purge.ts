@@ -237,6 +237,7 @@ export class Purge {
     this.#plannedVersion = cuts.version
     this.#plannedIndex = applied
     this.#shortens = shortens
+    this.#progress.inherit(cuts)
     const spansOf = (all: Iterable<readonly [string, number]>, fate: SpanTask['fate']) =>
       [...all].flatMap(([text, to]) => this.#spanOf(text, 0, to, fate))
     this.#tasks = [

@@ -4,6 +4,7 @@
 
 import type { ErrorCode } from '../../../client/contract/api/error-codes.ts'
 import type { ErrorFacts } from '../../../client/errors.ts'
+import type { TopicPattern } from '../../util/topic-pattern.ts'
 import type { Cuts } from '../erasures/cuts.ts'
 
 export type AddressedOp = readonly [capability: string, op: unknown, basis?: Basis]
@@ -59,6 +60,22 @@ export interface RequestEvents {
 
 export const NO_EVENTS: RequestEvents = { count: 0, known: 0 }
 
+/** A consumer group, as retention sees it. */
+export interface Consumer {
+  /** No other group ever has it, not even one with the same name. */
+  readonly number: number
+  readonly name: string
+  readonly pattern: TopicPattern
+  /** Up to this position, it has reached all events that are not deferred. */
+  readonly frontier: number
+  /** The lowest positions among its messages. Infinite if it has none of that kind. */
+  oldest(): { readonly unfinished: number; readonly dead: number }
+  /** True if this event of its topics has yet to become a message. Only a deferred one has `runAtMs`. */
+  isAhead(position: number, runAtMs: number | undefined): boolean
+  /** Null if the event is no message. */
+  stateOf(position: number): 'unfinished' | 'dead' | null
+}
+
 export interface Machine<Op, Answer> {
   decide(op: Op, events: RequestEvents): Answer | Refusal
   expire(key: string): void
@@ -69,6 +86,8 @@ export interface Machine<Op, Answer> {
   readonly cuts?: Cuts
   /** Only the queue has this: the watermark of time, up to which deferred events are due. It never falls. */
   readonly dueToMs?: number
+  /** Only the queue has these. */
+  readonly consumers?: readonly Consumer[]
   /** Only the events have this: the duplicates that were answered without the log. */
   readonly duplicates?: number
 }

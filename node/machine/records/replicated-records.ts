@@ -8,6 +8,7 @@ import { FIRST_LOG_FORMAT, MEMBERS_LOG_FORMAT, NEWEST_LOG_FORMAT } from '../form
 import type { RecordTotals } from '../formats/state.ts'
 import {
   type AddressedOp,
+  type Consumer,
   type LogTime,
   type Machine,
   type Records,
@@ -17,7 +18,10 @@ import {
 import { RecordStore } from './record-store.ts'
 
 export interface Tenant {
-  readonly create: (records: Records<never>) => Machine<never, unknown>
+  readonly create: (
+    records: Records<never>,
+    consumers: () => readonly Consumer[],
+  ) => Machine<never, unknown>
   readonly bytesMax: number
   readonly formatOf?: (op: never) => number
   /** True if the proposer has derived the op from the positions in its own store (basis.ts). */
@@ -73,7 +77,7 @@ export class ReplicatedRecords {
     this.#machines = Object.fromEntries(
       Object.entries(tenants).map(([name, { create }]) => [
         name,
-        create(this.store.of(name) as Records<never>),
+        create(this.store.of(name) as Records<never>, () => this.#scheduler?.consumers ?? []),
       ]),
     )
     const machines = Object.values(this.#machines)
@@ -117,7 +121,7 @@ export class ReplicatedRecords {
     return this.#tenants[name]?.namesPositions?.(op as never) ?? false
   }
 
-  machine<Kind extends object>(kind: new (records: never) => Kind): Kind {
+  machine<Kind extends object>(kind: new (...parts: never) => Kind): Kind {
     const found = Object.values(this.#machines).find((machine) => machine instanceof kind)
     if (found === undefined) throw new Error(`this node has no ${kind.name}`)
     return found as object as Kind

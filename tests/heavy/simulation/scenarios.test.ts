@@ -16,6 +16,7 @@ const SCENARIOS = [
   'locks',
   'queue',
   'jobs',
+  'spared-jobs',
   'jobs-and-members',
   'cache',
   'late-attempts',

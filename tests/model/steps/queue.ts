@@ -111,8 +111,10 @@ async function work(
       const mood = moods[event.serial]!
       const count = deliveries.filter(({ serial }) => serial === event.serial).length
       const detail = `${described(event)} ${mood}, in ${count} deliveries`
+      const isDeadly = DEADLY.includes(mood)
+      // An age limit may have taken the dead letter already.
       must(
-        dead.has(event.position) === DEADLY.includes(mood),
+        dead.has(event.position) === isDeadly || (isDeadly && event.isOld),
         'only a message that fails is dead',
         detail,
       )
@@ -122,7 +124,7 @@ async function work(
         'a hopeless message is not retried',
         detail,
       )
-      ended.set(event.position, dead.has(event.position) ? 'dead' : 'done')
+      ended.set(event.position, isDeadly ? 'dead' : 'done')
     }
   }
 

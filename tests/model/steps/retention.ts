@@ -2,7 +2,16 @@
 
 import * as fc from 'fast-check'
 import { checkRest, DAY_SEC, idOf } from '../checks.ts'
-import { type Limits, type Model, matches, must, type Shard, TOPICS } from '../model.ts'
+import {
+  type Limits,
+  type Model,
+  matches,
+  must,
+  type Rule,
+  type Shard,
+  TOPICS,
+  voidsLimit,
+} from '../model.ts'
 import { DAY_MS, type World } from '../world.ts'
 import { setMachines } from './faults.ts'
 import { type Kinds, kind, oneOf, pattern, pick, picked, topic, wildcard } from './step.ts'
@@ -14,18 +23,21 @@ const limits: fc.Arbitrary<Limits> = fc.oneof(
   fc.record({ bytes }),
   fc.record({ days, idDays: oneOf(30, 45) }),
   fc.record({ bytes, idDays: oneOf(10, 45) }),
+  fc.record({ days, alsoUnfinished: fc.boolean() }),
 )
 
-function optionsOf(limits: Limits): string[] {
+function optionsOf({ alsoUnfinished, ...limits }: Limits): string[] {
   const forms = {
     days: ['--max-age', 'd', 1],
     idDays: ['--max-id-age', 'd', 1],
     bytes: ['--max-size', 'kB', 1_000],
   } as const
-  return Object.entries(limits).flatMap(([name, value]) => {
-    const [option, unit, factor] = forms[name as keyof Limits]
+  const options = Object.entries(limits).flatMap(([name, value]) => {
+    const [option, unit, factor] = forms[name as keyof typeof limits]
     return [option, value === undefined ? 'none' : `${value / factor}${unit}`]
   })
+  if (alsoUnfinished === undefined) return options
+  return [...options, alsoUnfinished ? '--also-unfinished' : '--spare-unfinished']
 }
 
 /** Runs a command that must succeed unless `isRefused`. */
@@ -57,6 +69,37 @@ async function changeRule(
   )
   for (const [place, rule] of rules.entries())
     if (rule) shards[place]!.state.rules.set(pattern, rule)
+}
+
+/** False if one of the changes is refused in some of their orders, and not in others. */
+function areIndependent(
+  shard: Shard,
+  patterns: readonly string[],
+  limits: Limits,
+  rules: ReadonlyMap<string, Rule> = shard.state.rules,
+): boolean {
+  return patterns.every((pattern) => {
+    const rule = shard.changed(pattern, limits, [], rules)
+    if ((rule === null) !== (shard.changed(pattern, limits) === null)) return false
+    const others = patterns.filter((other) => other !== pattern)
+    return areIndependent(shard, others, limits, rule ? new Map(rules).set(pattern, rule) : rules)
+  })
+}
+
+/** The rules of a shard after `PUT /retention`, or null if that must be refused. */
+function replaced({ state }: Shard, given: readonly [string, Limits][]): Map<string, Rule> | null {
+  const rules = given.map(([pattern, limits]): [string, Rule] => {
+    const old = state.rules.get(pattern)
+    const { alsoUnfinished = old?.alsoUnfinished } = limits
+    const isSame =
+      old?.days === limits.days &&
+      old?.bytes === limits.bytes &&
+      old?.idDays === limits.idDays &&
+      !old?.alsoUnfinished === !alsoUnfinished
+    const rule = { ...limits, alsoUnfinished, except: old?.except ?? [], isPaused: false }
+    return [pattern, old && isSame ? old : rule]
+  })
+  return voidsLimit(state.rules, new Map(rules)) ? null : new Map(rules)
 }
 
 const patternsIn = (model: Model): string[] => [
@@ -124,6 +167,11 @@ export const RETENTION_STEPS: Kinds = {
     async ({ patterns, limits }, model, world) => {
       await Promise.all(patterns.map((pattern) => changeRule(model, world, pattern, limits)))
     },
+    ({ patterns, limits }, model) =>
+      model.shards.every((shard) => {
+        const own = patterns.filter((pattern) => model.shardsOf(pattern).includes(shard))
+        return areIndependent(shard, own, limits)
+      }),
   ),
 
   /** Without limits, it resumes a paused rule. */
@@ -168,30 +216,27 @@ export const RETENTION_STEPS: Kinds = {
     },
     async ({ rules }, model, world) => {
       const seconds = (days?: number) => days && days * DAY_SEC
-      await world.sekali.retention.setRules(
-        rules.map(([topic, { days, bytes, idDays }]) => ({
-          topic,
-          max_age_sec: seconds(days),
-          max_bytes: bytes,
-          max_id_age_sec: seconds(idDays),
-        })),
+      const lists = model.shards.map((shard) =>
+        replaced(
+          shard,
+          rules.filter(([pattern]) => model.shardsOf(pattern).includes(shard)),
+        ),
       )
-      for (const shard of model.shards) {
-        const before = new Map(shard.state.rules)
-        shard.state.rules.clear()
-        for (const [pattern, limits] of rules) {
-          if (!model.shardsOf(pattern).includes(shard)) continue
-          const old = before.get(pattern)
-          const isSame =
-            old?.days === limits.days &&
-            old?.bytes === limits.bytes &&
-            old?.idDays === limits.idDays
-          shard.state.rules.set(
-            pattern,
-            old && isSame ? old : { ...limits, except: old?.except ?? [], isPaused: false },
-          )
-        }
-      }
+      const given = rules.map(([topic, { days, bytes, idDays, alsoUnfinished }]) => ({
+        topic,
+        max_age_sec: seconds(days),
+        max_bytes: bytes,
+        max_id_age_sec: seconds(idDays),
+        also_unfinished: alsoUnfinished,
+      }))
+      const error = await world.sekali.retention.setRules(given).then(
+        () => null,
+        (cause) => cause,
+      )
+      const isRight = lists.includes(null) ? error?.code === 'invalid_request' : error === null
+      must(isRight, 'a limit without effect is refused, and no other', String(error))
+      for (const [number, list] of lists.entries())
+        if (list) model.shards[number]!.state = { ...model.shards[number]!.state, rules: list }
     },
   ),
 

@@ -1,9 +1,16 @@
 // Follows the committed log, and tells the model of each consumer group (job-model.ts) what has happened.
 
-import { QUEUE, type QueueOp } from '../../../node/capabilities/queue/replicated/ops.ts'
+import {
+  type Match,
+  QUEUE,
+  type QueueOp,
+  type Replay,
+} from '../../../node/capabilities/queue/replicated/ops.ts'
 import { QueueMachine } from '../../../node/capabilities/queue/replicated/queue-machine.ts'
+import { RetentionMachine } from '../../../node/capabilities/retention/retention-machine.ts'
 import { openCommand } from '../../../node/machine/formats/command.ts'
 import { openEntry } from '../../../node/machine/formats/entry.ts'
+import { SPARED_JOBS_LOG_FORMAT } from '../../../node/machine/formats/log-format.ts'
 import { ACCEPTED, type EntryOutcome } from '../../../node/machine/formats/results.ts'
 import { ANY_TOPIC, scheduleKey } from '../../../node/machine/formats/schedule-keys.ts'
 import { type AddressedOp, NO_EVENTS, Refusal } from '../../../node/machine/records/contract.ts'
@@ -25,6 +32,9 @@ export class JobWitness implements Observer {
   /** Nodes apply many entries at once. This copy shows the leases and the cuts before each op. */
   readonly #records = new ReplicatedRecords(TENANTS, (error) => broken('jobs', String(error)))
   readonly #queue = this.#records.machine(QueueMachine)
+  readonly #retention = this.#records.machine(RetentionMachine)
+  /** The positions of the jobs that rules have deleted since they spare jobs. */
+  readonly #cut = new Set<number>()
 
   constructor(world: World) {
     this.#world = world
@@ -102,11 +112,47 @@ export class JobWitness implements Observer {
     for (const job of this.jobs.values()) {
       const erases = ({ events, topic, to }) =>
         events?.some(([at]) => at === job.position) ?? (topic === job.topic && job.position <= to)
-      job.isForgotten ||= cuts.has(job.topic, job.position) || erasures.some(erases)
+      const isCut = cuts.has(job.topic, job.position)
+      if (isCut && !job.isForgotten) this.#checkCut(job)
+      if (!isCut && this.#cut.has(job.position))
+        broken('jobs', `the deleted job ${job.position} is back`)
+      job.isForgotten ||= isCut || erasures.some(erases)
     }
   }
 
+  /** No rule deletes a job that a group still has to run, and only an age limit deletes a dead letter. */
+  #checkCut({ position, topic }: Job): void {
+    if (this.#records.format < SPARED_JOBS_LOG_FORMAT) return
+    const rules = this.#retention.rules.filter(
+      ({ scope, due }) => scope.matches(topic) && position <= due.to,
+    )
+    if (rules.length === 0) broken('jobs', `the job ${position} is deleted, but is not due`)
+    this.#cut.add(position)
+    if (rules.some(({ alsoUnfinished }) => alsoUnfinished)) return
+    const mayBeOld = rules.some(({ maxAgeSec }) => maxAgeSec !== undefined)
+    for (const [number, { open }] of this.groups) {
+      const isDead = this.#queue.groupAt(number)!.deadLetters.get(position) !== undefined
+      if (open.has(position) && !(isDead && mayBeOld))
+        broken('jobs', `a rule deletes the ${isDead ? 'dead' : 'unfinished'} job ${position}`)
+    }
+  }
+
+  /** The watermarks of a removed rule are no longer among those that the check of a replay reads. */
+  #checkReplay({ matches }: Replay, count: number): void {
+    const { rules } = this.#retention
+    const isCut = ([position]: Match): boolean => {
+      const topic = this.jobs.get(position)!.topic
+      return (
+        this.#cut.has(position) &&
+        rules.some((rule) => rule.scope.matches(topic) && position <= rule.cut)
+      )
+    }
+    if (count === matches.length && matches.some(isCut))
+      broken('jobs', 'a replay succeeds for a job that a rule has deleted')
+  }
+
   #see(op: QueueOp, answer): void {
+    if (op.type === 'replay') this.#checkReplay(op, answer)
     if (op.type === 'setUp') {
       const model = this.groups.get(answer.group) ?? new GroupModel(op, this.jobs.values())
       this.groups.set(answer.group, model)

@@ -98,6 +98,7 @@ export const SCENARIOS = {
   locks: ROOM_FAULTS,
   queue: [...ROOM_FAULTS, 'power-cut all', 'lose the directory', 'lose the store'],
   jobs: JOB_FAULTS,
+  'spared-jobs': JOB_FAULTS,
   'jobs-and-members': [...JOB_FAULTS, 'the leader dies in a change'],
   'jobs-on-slow-links': ['clog a link', 'pause a node', 'hand over'],
   overlapping: ROOM_FAULTS,

@@ -52,7 +52,7 @@ export interface Plan {
   /** Those three kinds of client abandon attempts, which arrive later (sim-calls.ts). */
   readonly abandons?: boolean
   /** Jobs are scheduled, steered and erased. It needs `forgets`, whose operators it replaces. */
-  readonly jobs: boolean
+  readonly jobs: boolean | 'spared'
   /** Operators let the cluster forget events. */
   readonly forgets: boolean | 'by lasting rules'
   /** Nodes get a newer release one by one, and sometimes the older one again. */
@@ -157,7 +157,7 @@ export interface Overrides {
   readonly lockClients?: number
   readonly queueWorkers?: number
   readonly abandons?: boolean
-  readonly jobs?: boolean
+  readonly jobs?: boolean | 'spared'
   readonly forgets?: Plan['forgets']
   readonly isUpgraded?: boolean
   readonly shard?: number
@@ -223,6 +223,7 @@ const SCENARIO_LIMITS: Partial<Record<Scenario, Overrides>> = {
   locks: { lockClients: 8 },
   queue: { queueWorkers: 8 },
   jobs: JOBS,
+  'spared-jobs': { ...JOBS, jobs: 'spared' },
   'jobs-and-members': { ...JOBS, changesMembers: true },
   'jobs-on-slow-links': { ...JOBS, faultEveryUs: 1 * SECOND },
   overlapping: { cacheClients: 3, lockClients: 4, queueWorkers: 6, sleeps: true },
@@ -313,7 +314,7 @@ export function planOf(seed: number, safetySeconds = 60, overrides: Overrides = 
   if (queueWorkers !== undefined) plan = { ...plan, queueWorkers }
   if (overrides.endsWithRollback) plan = { ...plan, endsWithRollback: true }
   if (overrides.abandons) plan = { ...plan, abandons: true }
-  if (overrides.jobs) plan = { ...plan, jobs: true }
+  if (overrides.jobs) plan = { ...plan, jobs: overrides.jobs }
   if (forgets !== undefined) plan = { ...plan, forgets }
   if (isUpgraded !== undefined) plan = { ...plan, isUpgraded }
   if (shard !== undefined) plan = { ...plan, shard }

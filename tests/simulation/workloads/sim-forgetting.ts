@@ -80,6 +80,8 @@ export class Forgetting implements Observer {
   readonly #rulesLast: boolean
   readonly #hasLogs: boolean
   #running = false
+  /** Voters look so many times more often than in production. */
+  looks = 1
 
   constructor(world: World, nodes: readonly SimNode[], rulesLast: boolean, hasLogs = false) {
     this.#hasLogs = hasLogs
@@ -461,7 +463,7 @@ export class Forgetting implements Observer {
       backend,
       machine: service.machine,
       log: { error: (_, facts) => this.#world.fail(new Error(JSON.stringify(facts))) },
-      monotonicMs: () => this.#world.nowMs,
+      monotonicMs: () => this.#world.nowMs * this.looks,
       wallMs: () => node.wallMs,
       vote: (op) => service.vote(op),
     })

@@ -16,20 +16,8 @@ import { readBody } from './sim-cloud-events.ts'
 import { Connections } from './sim-connections.ts'
 import type { Forgetting } from './sim-forgetting.ts'
 import { DEADLINE_MS, type Desk, type Kind, openDesk, putGroup } from './sim-job-desk.ts'
+import { type Mix, SPARED, STEERED } from './sim-job-mixes.ts'
 
-const TOPICS = ['jobs.a', 'jobs.a', 'jobs.b', 'jobs.brief']
-const RULE = { topic: 'jobs.brief', maxAgeSec: 6, maxIdAgeSec: 9 }
-const RETRIES = { maxDeliveries: 3, retrySeconds: [1, 5] }
-const KINDS: readonly Kind[] = [
-  { topic: 'jobs.*', group: 'all', settings: RETRIES },
-  { topic: 'jobs.a', group: 'by-source', settings: { ...RETRIES, order: 'source' } },
-  {
-    topic: 'jobs.*',
-    group: 'late',
-    start: 'now',
-    settings: { ...RETRIES, order: 'topic', perKey: 2 },
-  },
-]
 const WORKERS_PER_GROUP = 3
 /** Longer than any run. */
 const DAY_SEC = 86_400
@@ -44,6 +32,7 @@ export class Jobs {
   readonly #forgetting: Forgetting
   readonly #connections: Connections<Desk>
   readonly #witness: JobWitness
+  readonly #mix: Mix
   /** In the drain, nobody publishes, steers or fails any more. */
   #phase: 'storm' | 'drain' | null = null
   #loops = 0
@@ -56,6 +45,8 @@ export class Jobs {
     this.#world = world
     this.#random = world.streams.jobs
     this.#forgetting = forgetting
+    this.#mix = cluster.plan.jobs === 'spared' ? SPARED : STEERED
+    forgetting.looks = this.#mix.looks
     this.#witness = new JobWitness(world)
     this.#connections = new Connections(world, nodes, this.#random, (running) =>
       openDesk(machines.find((node) => node.running === running)!, world),
@@ -70,7 +61,7 @@ export class Jobs {
     this.#phase = 'storm'
     for (let twice = 0; twice < 2; twice++) {
       this.#repeat(300 * MS, () => this.#ask((desk) => this.#publish(desk)))
-      for (const kind of KINDS) this.#repeat(300 * MS, () => this.#steer(kind))
+      for (const kind of this.#mix.kinds) this.#repeat(300 * MS, () => this.#steer(kind))
       this.#repeat(200 * MS, () => this.#ask((desk) => this.#checkFigures(desk)))
     }
     this.#repeat(2 * SECOND, () => this.#ask((desk) => this.#forget(desk)))
@@ -90,7 +81,7 @@ export class Jobs {
       desk.service
         .steering([])
         .redrive(await putGroup(desk, kind, { paused: false, rate: null }), undefined)
-    for (const kind of KINDS) this.#repeat(1 * SECOND, () => this.#ask(resume(kind)))
+    for (const kind of this.#mix.kinds) this.#repeat(1 * SECOND, () => this.#ask(resume(kind)))
     const endMs = this.#world.wallMs + ALL_DONE_US / MS
     const left = () => [...this.#witness.groups.values()].flatMap((model) => model.dueBy(endMs))
     while (left().length > 0) {
@@ -151,8 +142,9 @@ export class Jobs {
   #drawEvent() {
     const random = this.#random
     const id = random.chance(0.2) ? Math.max(0, this.#ids - random.below(5)) : ++this.#ids
-    const topic = TOPICS[id % TOPICS.length]
-    const isFar = topic !== RULE.topic && random.chance(0.15)
+    const { topics, far } = this.#mix
+    const topic = topics[id % topics.length]
+    const isFar = topic !== 'jobs.brief' && random.chance(far)
     const seconds = isFar ? DAY_SEC : random.pick([0, 1, 1, 2, 5])
     // Many share a time, so that some arrive just after it has fallen due.
     const run_at = new Date(
@@ -183,7 +175,7 @@ export class Jobs {
   // ---- Workers ----
 
   #startWorkers(): void {
-    for (const kind of KINDS)
+    for (const kind of this.#mix.kinds)
       for (let count = 0; count < WORKERS_PER_GROUP; count++)
         this.#repeat(100 * MS, () => this.#work(kind))
   }
@@ -237,7 +229,7 @@ export class Jobs {
       const group = service.machine.group(kind.topic, kind.group)
       const model = group && this.#witness.groups.get(group.number)
       if (model === undefined) return
-      if (random.chance(0.01)) return service.remove(group, [])
+      if (random.chance(this.#mix.removals)) return service.remove(group, [])
       if (random.chance(0.05))
         return putGroup(desk, kind, { order: random.pick(['none', 'source', 'topic']) })
       if (random.chance(0.05)) return putGroup(desk, kind, { fair: random.chance(0.7) })
@@ -271,11 +263,12 @@ export class Jobs {
 
   async #forget({ retention }: Desk): Promise<unknown> {
     const act = this.#random.float()
-    if (act < 0.15) return retention.set(act < 0.1 ? [RULE] : [])
-    if (act < 0.3) return retention.forgetTopic(this.#random.pick(TOPICS))
-    // The id of a brief job may belong to another event by now.
+    const { rules, topics, expiring } = this.#mix
+    if (act < 0.15 || (this.#mix === SPARED && retention.machine.rules.length === 0))
+      return retention.set(this.#random.pick(rules))
+    if (act < 0.3) return retention.forgetTopic(this.#random.pick(topics))
     const jobs = this.#someOf(this.#witness.jobs.values()).filter(
-      ({ topic }) => topic !== RULE.topic,
+      ({ topic }) => !expiring.includes(topic),
     )
     for (const { position } of jobs) this.#forgetting.doomed.add(position)
     return retention.forgetEvents(jobs.map(({ topic, id }) => ({ topic, event_id: id })))

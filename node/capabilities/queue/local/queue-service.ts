@@ -126,8 +126,8 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
   }
 
   steering(guard: Guard): Steering {
-    return new Steering(this.node.backend, this.machine, (op) =>
-      this.#marks.freeingAtLimit(() => this.ask(op, guard)),
+    return new Steering(this.node.backend, this.machine, (op, checks = []) =>
+      this.#marks.freeingAtLimit(() => this.ask(op, [...guard, ...checks])),
     )
   }
 

@@ -3,8 +3,11 @@
 
 import { SekaliError } from '../../../../client/errors.ts'
 import type { Backend } from '../../../front/api.ts'
+import { keptCheck } from '../../../machine/erasures/kept.ts'
 import { Scope } from '../../../machine/erasures/scope.ts'
+import type { EventCursor } from '../../../machine/formats/command.ts'
 import { placeAfter, type SchedulePlace } from '../../../machine/formats/schedule-keys.ts'
+import type { AddressedOp } from '../../../machine/records/contract.ts'
 import type { EventReader } from '../../events/index.ts'
 import type { Group } from '../replicated/group.ts'
 import { keyingOf } from '../replicated/keys.ts'
@@ -15,7 +18,7 @@ import { isAhead } from '../replicated/steering.ts'
 import { deadAfter } from './dead-list.ts'
 import { matchesOf, matchOf, readEach } from './due-events.ts'
 
-type Ask = <Result>(op: QueueOp) => Promise<Result>
+type Ask = <Result>(op: QueueOp, checks?: readonly AddressedOp[]) => Promise<Result>
 
 export class Steering {
   readonly #events: EventReader
@@ -73,16 +76,24 @@ export class Steering {
     replay: Replay['replay'],
   ): Promise<number> {
     const matches = await this.#own(group, positions)
-    const kept = new Set(matches.map(([position]) => position))
-    const forgotten = positions.filter(
-      (at) => !kept.has(at) && !this.#machine.hasReplayed(group, replay.name, at),
-    )
+    const fresh = positions.filter((at) => !this.#machine.hasReplayed(group, replay.name, at))
+    const matched = new Set(matches.map(([position]) => position))
+    const kept = fresh.filter((at) => matched.has(at))
+    const topics = await readEach(this.#events, kept, topicOf)
+    const forgotten = fresh.filter((at) => !topics.has(at))
     if (forgotten.length > 0)
       throw new SekaliError('invalid_request', 'the events at these positions were deleted', {
         field: 'positions',
         positions: forgotten,
       })
-    return this.#ask({ type: 'replay', group: group.number, matches, replay, nowMs: this.#nowMs() })
+    const op: Replay = {
+      type: 'replay',
+      group: group.number,
+      matches,
+      replay,
+      nowMs: this.#nowMs(),
+    }
+    return this.#ask(op, this.#machine.isSparedByRules ? [keptCheck(topics)] : [])
   }
 
   /** Without positions, those that are retrying now. One that fails again meanwhile is not run twice. */
@@ -141,6 +152,8 @@ export class Steering {
   }
 }
 
+const topicOf = (event: EventCursor): string => event.text(event.topicAt, event.eventIdAt)
+
 /** A forgotten event is in neither list. A position that has no event yet is foreign. */
 export async function lookUp(
   events: Pick<EventReader, 'at' | 'stats'>,
@@ -151,9 +164,7 @@ export async function lookUp(
   const topics = new Scope(record.topic)
   const stored = positions.filter((position) => position <= lastPosition)
   const found = await readEach(events, stored, (event, position) =>
-    topics.matches(event.text(event.topicAt, event.eventIdAt))
-      ? matchOf(event, position, keyingOf(record))
-      : null,
+    topics.matches(topicOf(event)) ? matchOf(event, position, keyingOf(record)) : null,
   )
   return {
     matches: [...found.values()].filter((match) => match !== null),

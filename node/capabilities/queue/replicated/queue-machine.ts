@@ -1,8 +1,9 @@
 // Decides which worker gets which message of the queue. A message is an event that a group of
 // workers must process. No two workers have the same message at the same time.
 
-import { JOBS_LOG_FORMAT } from '../../../machine/formats/log-format.ts'
+import { JOBS_LOG_FORMAT, SPARED_JOBS_LOG_FORMAT } from '../../../machine/formats/log-format.ts'
 import {
+  type Consumer,
   type Machine,
   type Records,
   Refusal,
@@ -20,6 +21,7 @@ import {
   WATERMARK_KEY,
 } from './bundle.ts'
 import type { Bundles } from './bundles.ts'
+import { GroupAsConsumer } from './consumer.ts'
 import type { Group } from './group.ts'
 import { Groups } from './groups.ts'
 import { keyingOf } from './keys.ts'
@@ -62,6 +64,7 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
   readonly bundles: Bundles
   readonly #records: Records<QueueRecord>
   readonly #groups: Groups
+  readonly #consumers = new WeakMap<Group, Consumer>()
 
   constructor(records: Records<QueueRecord>) {
     this.#records = records
@@ -71,6 +74,12 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
 
   get groups(): Iterable<Group> {
     return this.#groups.all
+  }
+
+  get consumers(): readonly Consumer[] {
+    return Array.from(this.groups, (group) =>
+      this.#consumers.getOrInsertComputed(group, () => new GroupAsConsumer(group)),
+    )
   }
 
   get countsLosses(): boolean {
@@ -83,6 +92,10 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
 
   get hasRetriesFormat(): boolean {
     return this.#groups.hasRetriesFormat
+  }
+
+  get isSparedByRules(): boolean {
+    return this.#records.format >= SPARED_JOBS_LOG_FORMAT
   }
 
   get dueToMs(): number {

@@ -69,7 +69,7 @@ test('also when a rule has deleted the events with their ids', async () => {
   await publish('jobs', '1', '2', '3')
   await send(
     '/retention',
-    { rules: [{ topic: 'jobs', max_age_sec: 60, max_id_age_sec: 60 }] },
+    { rules: [{ topic: 'jobs', max_age_sec: 60, max_id_age_sec: 60, also_unfinished: true }] },
     'PUT',
   )
   await until(async () => (await node.request('/events/jobs/3')).status === 404)

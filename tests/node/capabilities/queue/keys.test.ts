@@ -91,7 +91,12 @@ test.each([
     await useNewestFormat([node])
     await node.publish(order)
     const first = await take()
-    await setRules(node, { topic: 'orders', max_age_sec: 60, max_id_age_sec: 60 })
+    await setRules(node, {
+      topic: 'orders',
+      max_age_sec: 60,
+      max_id_age_sec: 60,
+      also_unfinished: true,
+    })
     await untilIdsExpired(node, 1)
     await node.publish(order)
     const second = await take()
@@ -113,7 +118,12 @@ test('a repeated ack by id and token keeps the dead letter that has the id now',
   await useNewestFormat([node])
   await node.publish(order)
   const first = await take()
-  await setRules(node, { topic: 'orders', max_age_sec: 60, max_id_age_sec: 60 })
+  await setRules(node, {
+    topic: 'orders',
+    max_age_sec: 60,
+    max_id_age_sec: 60,
+    also_unfinished: true,
+  })
   await untilIdsExpired(node, 1)
   await node.publish(order)
   await post(node, 'nack', { token: (await take()).token, mode: 'dead' })

@@ -17,7 +17,7 @@ let trial: Trial<RetentionOp, RetentionResult, RetentionRecord>
 function begin(bytesMax?: number, format?: number): void {
   const machines: RetentionMachine[] = []
   const create = (records: Records<RetentionRecord>) => {
-    machines.push(new RetentionMachine(records))
+    machines.push(new RetentionMachine(records, () => []))
     return machines.at(-1)!
   }
   trial = new Trial(create, bytesMax, format)

@@ -1,0 +1,16 @@
+// A check that goes before an op whose proposer has seen that some events are stored. It refuses the request
+// if a rule has deleted one of them since.
+
+import type { AddressedOp } from '../records/contract.ts'
+
+/** An op of retention, from log format 11 on. */
+export interface Kept {
+  readonly type: 'kept'
+  readonly events: readonly (readonly [topic: string, positions: readonly number[]])[]
+}
+
+/** `topics`: by position. */
+export function keptCheck(topics: ReadonlyMap<number, string>): AddressedOp {
+  const events = [...Map.groupBy(topics.keys(), (position) => topics.get(position)!)]
+  return ['retention', { type: 'kept', events } satisfies Kept]
+}
