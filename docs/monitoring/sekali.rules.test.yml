@@ -642,6 +642,19 @@ tests:
         exp_samples:
           - { labels: 'ALERTS{alertname="SekaliRulesPaused", alertstate="firing", job="sekali", severity="warning"}', value: 1 }
 
+  # SekaliRuleWaits
+  - interval: 1m
+    input_series:
+      - { series: 'sekali_retention_rules_waiting{job="sekali", instance="n1", rule="**", topic="mails", group="default"}', values: '_ 1x40' }
+    promql_expr_test:
+      - expr: ALERTS{alertname="SekaliRuleWaits", alertstate="firing"}
+        eval_time: 15m
+        exp_samples: []
+      - expr: ALERTS{alertname="SekaliRuleWaits", alertstate="firing"}
+        eval_time: 16m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="SekaliRuleWaits", alertstate="firing", job="sekali", rule="**", topic="mails", group="default", severity="warning"}', value: 1 }
+
   # SekaliRulesNearlyFull
   - interval: 1m
     input_series:

@@ -514,6 +514,20 @@ groups:
             `sekali retention` lists the rules. Remove a wrong one, and let each right one go on with
             `sekali retention TOPIC --resume --yes`.
 
+      - alert: SekaliRuleWaits
+        expr: max by (job, shard, rule, topic, group) (sekali_retention_rules_waiting) > 0
+        for: 15m
+        keep_firing_for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The retention rule for {{ $labels.rule }} waits for the group {{ $labels.group }} of {{ $labels.topic }}.'
+          description: 'The group has old jobs that are unfinished or dead, so its topics grow beyond the limits of the rule.'
+          jobs: 'http://127.0.0.1:8001/jobs?topic={{ $labels.topic | urlquery }}&group={{ $labels.group | urlquery }}'
+          runbook: >-
+            `sekali retention` shows how much is kept for it. Start or resume its workers, or retry or
+            discard its oldest jobs. If nobody needs the group, remove it with `sekali queue remove`.
+
       - alert: SekaliRulesNearlyFull
         expr: max by (job, shard) (sekali_retention_fill_ratio) > 0.9
         for: 10m
@@ -549,11 +563,11 @@ groups:
           severity: warning
         annotations:
           summary: 'Messages of the group {{ $labels.group }} of {{ $labels.topic }} were forgotten before they were done.'
-          description: 'A retention rule or a request to forget has removed their events. No worker will get them.'
+          description: 'An erasure or a retention rule has removed their events. No worker will get them.'
           jobs: 'http://127.0.0.1:8001/jobs?topic={{ $labels.topic | urlquery }}&group={{ $labels.group | urlquery }}'
           runbook: >-
-            If nobody has asked to forget them, the group is slower than its rule allows. Start more
-            workers, or let the rule keep the events for longer.
+            If nobody has erased them, an age limit has taken dead letters, or a rule has
+            --also-unfinished. See to the jobs sooner, or let the rule keep the events for longer.
 
       - alert: SekaliMessagesWait
         expr: >-

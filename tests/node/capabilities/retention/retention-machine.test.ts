@@ -248,7 +248,7 @@ test('a removed rule becomes an erasure, and leaves no record of its own', () =>
 test('removed rules with expired ids fill the room, until a standing rule covers them', () => {
   begin(3_000)
   const expire = (topic: string, to: number) => {
-    const result = trial.ask({ type: 'change', topic, maxAgeSec: 60, maxIdAgeSec: 60 + to })
+    const result = trial.ask({ type: 'change', topic, maxAgeSec: 60, maxIdAgeSec: 60 })
     if (!(result instanceof Refusal)) vote('n1', machine.ruleFor(topic)!.number, to, 1, to)
     return result
   }

@@ -111,6 +111,7 @@ export const INCIDENTS = {
   SekaliDiskLow: { sekali_disk_low: gauge(0, 1) },
   SekaliClocksDiffer: { sekali_clock_offset_seconds: spiky(0.2, -60) },
   SekaliRulesPaused: { sekali_retention_rules_paused: spiky(0, 2) },
+  SekaliRuleWaits: { sekali_retention_rules_waiting: spiky(0, 1) },
   SekaliRulesNearlyFull: { sekali_retention_fill_ratio: spiky(0.5, 0.95) },
   SekaliMessagesDead: {
     'sekali_queue_group_messages{state="retrying"}': constant(4),
