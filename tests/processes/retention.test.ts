@@ -89,9 +89,13 @@ test('`sekali retention` changes one rule, and only with --yes', async () => {
 
   await run('officer', 'retention', ...limits, '--yes')
   const wide = ['**', '--max-age', '6m', '--except', 'audit', '--except', 'invoices.**']
-  expect((await run('officer', 'retention', ...wide)).split('\n').slice(0, 4)).toEqual([
-    'before: **: no rule',
-    'after:  **: at most 6 minutes, except audit and invoices.**',
+  await expect(run('officer', 'retention', ...wide, '--yes')).rejects.toThrow(
+    "sekali retention '**' --max-age 6m --except 'audit' --except 'invoices.**' --except 'logs.**' --yes",
+  )
+  const partial = ['*.debug', '--max-age', '6m', '--except', 'shop.*', '--also-unfinished']
+  expect((await run('officer', 'retention', ...partial)).split('\n').slice(0, 4)).toEqual([
+    'before: *.debug: no rule',
+    'after:  *.debug: at most 6 minutes, except shop.*, also unfinished jobs',
     expect.stringContaining('this rule would forget'),
     'warning: it overrides the rule for logs.**: it can forget what that rule keeps',
   ])

@@ -13,7 +13,7 @@ const forgetting = (...plant: Parameters<typeof node>): Plant => ({
 
 export const RETENTION: readonly Plant[] = [
   forgetting(
-    'capabilities/retention/retention-machine.ts',
+    'capabilities/retention/votes.ts',
     'one clock decides how old events are',
     'highestFirst[Math.floor(members / 2)]',
     'highestFirst[0]',

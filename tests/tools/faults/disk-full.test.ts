@@ -1,8 +1,10 @@
 // Three real nodes whose disks run out of room under load (raft/README.md, rule 8). They refuse publishes and stay up, all
 // that was acknowledged can be read, and publishing starts again by itself when there is room.
 
+import { execFile } from 'node:child_process'
 import { rmSync, statfsSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
+import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 import { exitText } from '../../../cluster/local/exits.ts'
 import { until } from '../../cluster/follow-world.ts'
@@ -11,6 +13,7 @@ import { clusterOfFile } from '../../fixture.ts'
 import { volume } from '../../volume.ts'
 import { program } from '../programs.ts'
 
+const COMMAND = path.join(import.meta.dirname, '../../../cluster/sekali.mjs')
 const MIB = 1024 * 1024
 const DISK_BYTES = 512 * MIB
 const RESERVE_BYTES = 64 * MIB
@@ -111,5 +114,35 @@ test('all disks fill up under load: 429 disk_full, reads go on, nobody ends, and
   await load.stop()
   await expectAllStored(load, clients)
   expect(await compare(cluster.urls)).toMatchObject({ code: 0 })
+  expect(ended).toEqual([])
+})
+
+test('a group that a rule waits for is named, and its removal frees the events while all disks are full', async () => {
+  const [client] = clients
+  const sekali = async (...words: string[]) =>
+    (
+      await promisify(execFile)(process.execPath, [
+        COMMAND,
+        ...words,
+        '--nodes',
+        cluster.urls.join(),
+      ])
+    ).stdout
+  const statusOf = async (id: string) => (await client.request('GET', `/events/mails/${id}`)).status
+  await client.request('PUT', '/queue/groups', JSON.stringify({ topic: 'mails' }))
+  const payload = { text: 'x'.repeat(400_000) }
+  for (const event_id of ['1', '2', '3', '4'])
+    await client.publish(JSON.stringify({ topic: 'mails', event_id, payload }))
+  const wait = 'for the jobs of the group default of mails'
+  expect(await sekali('retention', 'mails', '--max-size', '1.1MB', '--yes')).toContain(wait)
+  for (const id of cluster.ids) fill(id, RESERVE_BYTES - MIB)
+  for (const id of cluster.ids) await until(`${id} notices`, () => isLow(id))
+
+  await until('the rule waits', async () => (await sekali('retention')).includes(`waits ${wait}`))
+  expect(await statusOf('1')).toBe(200)
+  await sekali('queue', 'remove', 'mails', '--yes')
+
+  await until('the rule goes on', async () => (await statusOf('2')) === 410)
+  expect(await statusOf('3')).toBe(200)
   expect(ended).toEqual([])
 })
