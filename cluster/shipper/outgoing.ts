@@ -26,13 +26,19 @@ interface Stored {
   readonly count: number
 }
 
+/** One of those lines whose event is deleted. Only an import learns of that. */
+interface Deleted {
+  readonly type: 'deleted'
+  readonly place: string
+}
+
 /** Waits for the outcomes of all earlier events. */
 interface Barrier {
   readonly type: 'barrier'
   readonly next: () => readonly SourceItem[]
 }
 
-export type SourceItem = OutgoingEvent | BadInput | Stored | Barrier
+export type SourceItem = OutgoingEvent | BadInput | Stored | Deleted | Barrier
 export type Source = AsyncIterable<SourceItem> | Iterable<SourceItem>
 
 /** The source goes on only when all its events have their outcomes. */

@@ -30,6 +30,12 @@ export const NEXT_HEADER = 'sekali-next'
 /** The value of `forgotten_to`, for pages whose body has no place for it. */
 export const FORGOTTEN_HEADER = 'sekali-forgotten-to'
 
+/**
+ * In the header `Prefer` (RFC 7240) of POST /publish and POST /seen: results say whether their event is
+ * forgotten. That costs reads, so it is not the default. A node that does not know a preference ignores it.
+ */
+export const PREFER_FORGOTTEN = 'tell-forgotten'
+
 /** The longest pause between two heartbeats of a stream, in ms. Without it, SUBSCRIBE_HEARTBEAT_MS. */
 export const HEARTBEAT_HEADER = 'sekali-heartbeat-ms'
 

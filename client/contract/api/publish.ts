@@ -42,6 +42,9 @@ export const publishResultSchema = z
       .literal(true)
       .optional()
       .meta({ description: 'True for a duplicate whose content differs from the stored event.' }),
+    forgotten: z.literal(true).optional().meta({
+      description: 'With `Prefer: tell-forgotten`: true for a duplicate of a forgotten event.',
+    }),
   })
   .refine(({ outcome, position }) => outcome === 'duplicate' || position > 0, {
     path: ['position'],

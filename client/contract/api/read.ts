@@ -122,9 +122,14 @@ export const seenRequestSchema = z
   })
   .meta({ id: 'SeenRequest' })
 
-const position = { position: z.int().positive().nullable() }
-const seenEventSchema = z.object({ topic: z.string(), event_id: z.string(), ...position })
-const seenCloudEventSchema = z.object({ source: z.string(), id: z.string(), ...position })
+const found = {
+  position: z.int().positive().nullable(),
+  forgotten: z.literal(true).optional().meta({
+    description: 'With `Prefer: tell-forgotten`: true if only the id of the event is left.',
+  }),
+}
+const seenEventSchema = z.object({ topic: z.string(), event_id: z.string(), ...found })
+const seenCloudEventSchema = z.object({ source: z.string(), id: z.string(), ...found })
 
 export const seenAnswerSchema = z
   .object({ results: z.array(z.union([seenEventSchema, seenCloudEventSchema])) })

@@ -66,6 +66,7 @@ export class HttpTransport implements Transport {
     const { origin, prefix, lookup } = target
     const path = prefix + request.path
     const headers = headersOf(body, request.token ?? this.#options.token)
+    if (this.#options.prefer !== undefined) headers.prefer = this.#options.prefer
     return new Promise((resolve, reject) => {
       const exchange = new Exchange(request, resolve, reject)
       const pool = waits ? target.waiting : target.pool

@@ -60,6 +60,8 @@ export interface TransportOptions {
   readonly dispatcher?: HttpDispatcher | undefined
   /** The connect timeout excludes the first name lookup: for callers that neither retry nor fail over. */
   readonly waitsForLookup?: boolean
+  /** @internal The header `Prefer` of every request. Not in browsers. */
+  readonly prefer?: string | undefined
 }
 
 /** A Dispatcher of undici. Its own type would need the types of Node.js in every project. */

@@ -44,6 +44,8 @@ export class Publisher {
     conflicts: 0,
     /** How many of the duplicates may be conflicts, which a node tells only a client that may read. */
     uncompared: 0,
+    /** How many of the duplicates have the id of a deleted event. Nodes tell that only to an import. */
+    deleted: 0,
     /** How many requests were repeated. */
     retries: 0,
     /** How many events and lines are not stored, or not known to be stored. */
@@ -115,10 +117,12 @@ export class Publisher {
     let next: readonly SourceItem[] = []
     if (item.type === 'bad') this.#fail(item.place, item.reason)
     else if (item.type === 'stored') this.tally.duplicates += item.count
+    else if (item.type === 'deleted') this.#failAsDeleted(item.place)
     else if (item.type === 'barrier') next = item.next()
     else {
       try {
         const outcome = await this.#publish(item)
+        if (!(outcome instanceof SekaliError) && outcome.forgotten) this.#failAsDeleted(item.place)
         if (item.next !== undefined) next = await item.next(outcome)
         else if (outcome instanceof SekaliError) throw outcome
         else if (outcome.conflict && this.#ports.failsOnConflict)
@@ -141,18 +145,25 @@ export class Publisher {
     try {
       const published = await sekali.publish(event)
       ledger?.published(call, published)
+      // There is no stored event that this one could differ from.
+      if (published.forgotten) delete published.conflict
       this.#ports.onStored?.()
       tally.latency.add(now() - startMs)
       if (published.outcome === 'accepted') tally.accepted += 1
       else tally.duplicates += 1
       if (published.conflict === true) tally.conflicts += 1
-      if (published.position === 0) tally.uncompared += 1
+      if (published.position === 0 && !published.forgotten) tally.uncompared += 1
       return published
     } catch (error) {
       if (!(error instanceof SekaliError)) throw error
       ledger?.failed(call, error)
       return error
     }
+  }
+
+  #failAsDeleted(place: string): void {
+    this.tally.deleted += 1
+    this.#fail(place, 'it is not stored, because its id belongs to a deleted event')
   }
 
   #fail(place: string, reason: string): void {

@@ -5,6 +5,7 @@ import { randomBytes } from 'node:crypto'
 import { flushCompileCache } from 'node:module'
 import { performance } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { PREFER_FORGOTTEN } from '../../../client/contract/api/headers.ts'
 import { textFault, topicFault } from '../../../client/contract/api/topic.ts'
 import type { TimeOptions } from '../../../client/contract/logs/log-time.ts'
 import { parseTimeFormat } from '../../../client/contract/logs/time-formats.ts'
@@ -29,7 +30,7 @@ import { csvInput, type Input, lineInput, ndjsonInput, untilStopped } from './in
 import { PublishLedger } from './ledger.ts'
 import { Patience } from './patience.ts'
 import { finalTable } from './progress.ts'
-import { Publisher } from './publisher.ts'
+import { Publisher, type Tally } from './publisher.ts'
 import { syntheticEvents } from './synthetic.ts'
 
 const INTERRUPTED = 130
@@ -37,6 +38,8 @@ const DEADLINE_S = 30
 const DEADLINE_S_MAX = 86_400
 const UNCOMPARED =
   'of the duplicates may be conflicts, and so be discarded. A node tells that only to a client with the right read'
+const DELETED =
+  'of the duplicates are not stored, because their ids belong to deleted events. To store them, use another topic or other ids'
 
 export type Options = ValuesOf<'publish'> & Pick<DestinationOptions, 'isShip' | 'exclude'>
 
@@ -76,7 +79,8 @@ export async function publish(values: Options): Promise<number> {
       complaints.retrying(retry)
     },
   }
-  const sekali = new Sekali(options, { ...systemPorts(), outlastsRefusal: patience.outlasts })
+  const ports = systemPorts({ prefer: mustStoreAll(values) ? PREFER_FORGOTTEN : undefined })
+  const sekali = new Sekali(options, { ...ports, outlastsRefusal: patience.outlasts })
   const input = await openInput(values, env, stop, {
     sekali: notingLookups(sekali, onResponse),
     nodes: shards.join(';'),
@@ -105,10 +109,22 @@ export async function publish(values: Options): Promise<number> {
     stop.release()
   }
   say(...(input.notes?.() ?? []))
-  if (isImport && tally.uncompared > 0) say(`${grouped(tally.uncompared)} ${UNCOMPARED}`)
+  say(...notesOnDuplicates(tally, isImport))
   print(...linesOf(finalTable({ tally, elapsedMs: display.elapsedMs() })))
   if (tally.errors > 0) return 1
   return stop.isAsked() && !values.follow ? INTERRUPTED : 0
+}
+
+/** A follower of logs outlives the retention of its lines, so for it a deleted line is a shipped one. */
+function mustStoreAll({ ndjson, lines, isShip, follow }: Options): boolean {
+  return (ndjson ?? lines) !== undefined && !isShip && !follow
+}
+
+function notesOnDuplicates({ uncompared, deleted }: Tally, isImport: boolean): string[] {
+  return [
+    ...(isImport && uncompared > 0 ? [`${grouped(uncompared)} ${UNCOMPARED}`] : []),
+    ...(deleted > 0 ? [`${grouped(deleted)} ${DELETED}`] : []),
+  ]
 }
 
 /** `ship --list`. It exits with 1 if a path or a file cannot be read. */

@@ -119,7 +119,11 @@ export class LineEvents {
     if (stored.size === 0 && lines.some((line) => this.#wouldHaveId(line)))
       this.#others?.noteAllNew()
     const items: SourceItem[] = stored.size === 0 ? [] : [{ type: 'stored', count: stored.size }]
-    for (const line of lines) this.#take(line, stored.get(line), items)
+    for (const line of lines) {
+      if (line.isForgotten && stored.has(line))
+        items.push({ type: 'deleted', place: `${this.#options.label}line ${line.number}` })
+      this.#take(line, stored.get(line), items)
+    }
     const last = lines.findLastIndex((line) => stored.get(line) === 'first')
     if (last !== -1) {
       const storedId = this.#options.store!.idOf(lines[last]!, hasOther[last])

@@ -21,6 +21,8 @@ export interface BothIds {
   readonly shipId: string
   /** Of its event, once a lookup has found that. */
   position?: number | undefined
+  /** Only the id of that event is left. Nodes tell that only to an import. */
+  isForgotten?: true
 }
 
 export interface Line extends BothIds {

@@ -5,6 +5,7 @@
 
 import { REQUEST_LIMITS } from '../../../client/contract/api/limits.ts'
 import { SekaliError } from '../../../client/errors.ts'
+import type { SeenId } from '../../../client/sdk/client-options.ts'
 import type { Sekali } from '../../../client/sekali.ts'
 import { PayloadText } from '../../commands/common/payload-text.ts'
 import { LARGE_REQUEST_MS, RequestSize } from '../request-size.ts'
@@ -24,7 +25,7 @@ export class LineStore {
   readonly #topic: string
   readonly isShip: boolean
   readonly #size = new RequestSize(LOOKUP_IDS_FIRST)
-  #gathered: { readonly ids: string[]; readonly has: Promise<Positions> } | undefined
+  #gathered: { readonly ids: string[]; readonly has: Promise<SeenId[]> } | undefined
 
   /** The client must give payloads as text. */
   constructor(sekali: LineClient, topic: string, isShip: boolean) {
@@ -72,19 +73,23 @@ export class LineStore {
     const { ids: all, has } = this.#gathered
     const from = all.length
     for (const line of lines) all.push(this.idOf(line, isOther))
-    const positions = await has
-    for (const [at, line] of lines.entries()) line.position ??= positions[from + at] ?? undefined
-    return lines.map((_, at) => positions[from + at] !== null)
+    const seen = await has
+    for (const [at, line] of lines.entries()) {
+      const { position, forgotten } = seen[from + at]!
+      line.position ??= position ?? undefined
+      if (forgotten) line.isForgotten = true
+    }
+    return lines.map((_, at) => seen[from + at]!.position !== null)
   }
 
-  async #hasInParts(ids: readonly string[]): Promise<Positions> {
-    const parts: Positions[] = []
+  async #hasInParts(ids: readonly string[]): Promise<SeenId[]> {
+    const parts: SeenId[][] = []
     for (let from = 0; from < ids.length;) {
       const part = ids.slice(from, from + this.#size.linesMax)
       const isLarge = part.length > LOOKUP_IDS_FIRST
       const startMs = performance.now()
       try {
-        parts.push(await this.positionsOf(part, isLarge ? LARGE_REQUEST_MS : undefined))
+        parts.push(await this.#seen(part, isLarge ? LARGE_REQUEST_MS : undefined))
         this.#size.noteResponse(part.length, performance.now() - startMs)
         from += part.length
       } catch (error) {
@@ -95,20 +100,24 @@ export class LineStore {
   }
 
   async positionsOf(eventIds: readonly string[], deadlineMs?: number): Promise<Positions> {
+    return (await this.#seen(eventIds, deadlineMs)).map(({ position }) => position)
+  }
+
+  async #seen(eventIds: readonly string[], deadlineMs?: number): Promise<SeenId[]> {
     const ids = eventIds.map((id) => ({ topic: this.#topic, event_id: id }))
     try {
       const options = deadlineMs === undefined ? FRESH : { ...FRESH, deadlineMs }
       const startMs = performance.now()
       const seen = await this.#sekali.seen(ids, options)
       this.#size.noteRoundTrip(performance.now() - startMs)
-      return seen.map(({ position }) => position)
+      return seen
     } catch (error) {
       const half = ids.length >> 1
       if (!(error instanceof SekaliError && error.code === 'body_too_large' && half > 0))
         throw error
       return [
-        ...(await this.positionsOf(eventIds.slice(0, half))),
-        ...(await this.positionsOf(eventIds.slice(half))),
+        ...(await this.#seen(eventIds.slice(0, half))),
+        ...(await this.#seen(eventIds.slice(half))),
       ]
     }
   }

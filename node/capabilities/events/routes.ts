@@ -40,6 +40,7 @@ import { json, query, route } from '../../front/http/route.ts'
 import { waitUntilFresh } from '../../front/http/wait.ts'
 import { answerPermission, tokenInQuery } from './handlers/cloud-events.ts'
 import { answerEvent, answerEvents } from './handlers/events.ts'
+import { asksForForgotten, preferHeader } from './handlers/forgotten.ts'
 import { publish } from './handlers/publish.ts'
 import { answerSeen } from './handlers/seen.ts'
 import { subscribe } from './handlers/subscribe.ts'
@@ -110,7 +111,7 @@ export function eventsRoutes(api: EventsApi) {
           'or none. If no answer comes, send the same events again: each is stored once. This call also takes CloudEvents and ' +
           'one event per line (NDJSON), which [/openapi-formats.json](./openapi-formats.json) describes.',
         headers: {
-          schema: z.object(encodingHeader),
+          schema: z.object({ ...encodingHeader, ...preferHeader }),
         },
         body: jsonOf(publishRequestSchema, order),
         answers: {
@@ -259,12 +260,22 @@ export function eventsRoutes(api: EventsApi) {
         tag: 'read',
         summary: 'Which of these ids are stored, and at which position',
         description: 'Writes nothing. For an id that is not valid, the position is null.',
+        headers: { schema: z.object(preferHeader) },
         answer: seenAnswerSchema,
         problems: ['batch_too_large', 'empty_batch', ...NOT_FRESH],
       }),
       query(freshnessQuerySchema),
       json(seenRequestSchema, { ids: [{ topic: 'orders', event_id: 'o-1' }] }, SEEN_READER),
-      (c) => answerSeen(api, c.get('caller'), c.req.valid('json'), c.req.valid('query')),
+      (c) => {
+        const tellsForgotten = asksForForgotten(c.env.incoming.headers)
+        return answerSeen(
+          api,
+          c.get('caller'),
+          c.req.valid('json'),
+          c.req.valid('query'),
+          tellsForgotten,
+        )
+      },
     )
     .get(
       '/topics',

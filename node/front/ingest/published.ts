@@ -14,6 +14,11 @@ export interface PublishedId {
   readonly event_id: string
 }
 
+export interface ToldOutcome extends EntryOutcome {
+  /** The positions of those originals that are forgotten, if the client has asked. */
+  readonly forgotten?: ReadonlySet<number>
+}
+
 const EVENTS_A_TURN = 1_000
 const PART_BYTES = 128 * 1024
 /** Behind a part, there is room for one result with three names of 64 KiB, all escaped. Only written pages take memory. */
@@ -31,6 +36,7 @@ const TEXTS = {
   accepted: Buffer.from(',"outcome":"accepted","position":'),
   duplicate: Buffer.from(',"outcome":"duplicate","position":'),
   conflict: Buffer.from(',"conflict":true'),
+  forgotten: Buffer.from(',"forgotten":true'),
 }
 
 const topicOf = (event: EventCursor): string => event.text(event.topicAt, event.eventIdAt)
@@ -66,7 +72,7 @@ export async function resultsText(
 export async function resultsBody(
   caller: Caller,
   { bytes, count }: EncodedEvents,
-  outcome: EntryOutcome,
+  outcome: ToldOutcome,
   { before, after }: { readonly before: string; readonly after: string },
 ): Promise<string | Buffer> {
   const parts: Buffer[] = []
@@ -89,7 +95,7 @@ export async function resultsBody(
 function writeResult(
   caller: Caller,
   event: EventCursor,
-  { flags, positions }: EntryOutcome,
+  { flags, positions, forgotten }: ToldOutcome,
   from: number,
 ): number {
   const flag = flags[event.seen - 1]
@@ -102,6 +108,8 @@ function writeResult(
   at = write(flag === ACCEPTED ? TEXTS.accepted : TEXTS.duplicate, at)
   at = writeInteger(isHidden ? 0 : positions[event.seen - 1]!, at)
   if (flag === CONFLICT && !isHidden) at = write(TEXTS.conflict, at)
+  // That tells nothing of the content, and a client that may only publish must learn that its event is lost.
+  if (forgotten?.has(positions[event.seen - 1]!)) at = write(TEXTS.forgotten, at)
   SCRATCH[at] = CLOSE_BRACE
   return at + 1
 }

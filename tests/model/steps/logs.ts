@@ -190,7 +190,17 @@ export const SHIPPER_STEPS: Kinds = {
       ]
       await world.eventually('a file is published', async () => {
         const { code, output } = await world.command('publish', parameters)
-        soon(code === 0, output)
+        const deleted = Number(/^(\d+) of the duplicates are not stored/m.exec(output)?.[1] ?? 0)
+        const ids = new Set(file.drafts.map(({ id }) => id))
+        const events = model.shardsOf(file.topic)[0]!.matching(file.topic)
+        const mayBeDeleted = events.filter(({ id, content }) => ids.has(id) && content !== 'kept')
+        soon(new RegExp(`^errors +${deleted}$`, 'm').test(output), output)
+        must(code === (deleted === 0 ? 0 : 1), 'publish has a true exit code', output)
+        const areDeleted = mayBeDeleted.filter(
+          ({ content, identity }) => content === 'gone' && identity === 'kept',
+        )
+        must(deleted >= areDeleted.length, 'a deleted line is named', output)
+        must(deleted === 0 || mayBeDeleted.length > 0, 'a kept line is not called deleted', output)
       })
       const added = file.drafts.slice(known)
       if (added.length > 0) await mustBeStored(file.topic, added, pick, model, world)

@@ -54,6 +54,65 @@ test('an import names the first events that it discards as conflicts, and exits 
   expect(stderr).not.toContain('line 2:')
 })
 
+const DELETED = 'it is not stored, because its id belongs to a deleted event'
+
+test('rows with the ids of deleted events are named, also a corrected one, and the others are stored', async () => {
+  const options = ['--csv', '--topic', 'erased', '--id-column', 'id']
+  publish('id,total\n1,5\n2,6\n3,7\n', ...options)
+  await sekali.retention.forget({
+    ids: ['1', '2'].map((event_id) => ({ topic: 'erased', event_id })),
+  })
+
+  const { status, stdout, stderr } = publish('id,total\n1,5\n2,60\n3,7\n4,8\n', ...options)
+
+  expect(status).toBe(1)
+  expect(stderr.match(/^line .*/gm)).toEqual([`line 2: ${DELETED}`, `line 3: ${DELETED}`])
+  expect(stderr).toContain('2 of the duplicates are not stored')
+  expect(stdout).toMatch(/^accepted +1\nduplicates +3 .*\nconflicts +0$/m)
+})
+
+test.each([
+  ['events', eventsOf('emptied.events', 1), ['--ndjson']],
+  ['bare', 'one\n', ['--topic', 'emptied.bare', '--lines']],
+  [
+    'parsed',
+    '2026-01-01T00:00:00Z ERROR one\n\tat b\n',
+    ['--topic', 'emptied.parsed', '--parse', '--lines'],
+  ],
+])('the %s file fails once its topic is emptied', async (name, text, options) => {
+  const load = () => publishAs(name, text, options)
+  expect([load().status, load().status]).toEqual([0, 0])
+
+  await sekali.retention.forget({ topic: `emptied.${name}` })
+
+  const { status, stderr } = load()
+  expect([status, stderr.match(/^line .*/gm)]).toEqual([1, [`line 1: ${DELETED}`]])
+})
+
+test('for `ship`, a deleted line is a shipped one, also without a checkpoint', async () => {
+  const file = path.join(directory, 'shipped.log')
+  writeFileSync(file, 'one\ntwo\n')
+  const script = path.join(import.meta.dirname, '../../../cluster/commands/ship.ts')
+  const ship = (state: string) =>
+    spawnSync(
+      process.execPath,
+      [script, '--nodes', cluster.urls[0], '--topic', 'shipped', '--once', file],
+      {
+        encoding: 'utf8',
+        env: { ...process.env, XDG_STATE_HOME: path.join(directory, state) },
+        timeout: 60_000,
+      },
+    )
+  expect(ship('first').stdout).toMatch(/^accepted +2$/m)
+
+  await sekali.retention.forget({ topic: 'shipped' })
+
+  expect(ship('second')).toMatchObject({
+    status: 0,
+    stdout: expect.stringMatching(/^accepted +0\nduplicates +2 /m),
+  })
+})
+
 test('a file of events without its option is still a log, and the command says so', () => {
   const { status, stdout, stderr } = publish(eventsOf('unused', 1, 2))
 

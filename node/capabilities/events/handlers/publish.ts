@@ -12,12 +12,13 @@ import { mediaType } from '../../../front/http/body.ts'
 import type { HotHandler, HotRequest } from '../../../front/http/hot.ts'
 import { badParameter } from '../../../front/http/query.ts'
 import { type Ingested, type Intake, ingest } from '../../../front/ingest/ingest.ts'
-import { resultsBody } from '../../../front/ingest/published.ts'
+import { resultsBody, type ToldOutcome } from '../../../front/ingest/published.ts'
 import { PUBLISH_READER, type PublishOptions } from '../../../front/ingest/read-publish.ts'
-import type { EntryOutcome } from '../../../machine/formats/results.ts'
+import { ACCEPTED, type EntryOutcome } from '../../../machine/formats/results.ts'
 import { mustHold } from '../../locks/index.ts'
 import type { EventsApi, PublishQuery } from '../needs.ts'
 import { cloudEventsReader, type ReadBatch } from './cloud-events.ts'
+import { asksForForgotten, forgottenAmong } from './forgotten.ts'
 
 /**
  * Do not add `application/x-www-form-urlencoded`. There, `+` means a space, so the text of an event
@@ -35,8 +36,11 @@ export function publish(api: EventsApi): HotHandler<PublishQuery> {
   return async (request) => {
     const { caller } = request
     const [ingested] = await ingest(api, caller, intakeOf(api, request))
-    const answer = await publishAnswer(caller, ingested!)
-    free(ingested!.batch.bytes)
+    const { batch, outcome } = ingested!
+    const mustTell = outcome.accepted < outcome.count && asksForForgotten(request.headers)
+    const told = mustTell ? await withForgotten(api, outcome) : outcome
+    const answer = await publishAnswer(caller, batch, told)
+    free(batch.bytes)
     return answer
   }
 }
@@ -80,7 +84,16 @@ function bodyFormat(contentType: string | undefined): PublishOptions['format'] {
   )
 }
 
-async function publishAnswer(caller: Caller, { batch, outcome }: Ingested): Promise<Answer> {
+async function withForgotten({ backend }: EventsApi, outcome: EntryOutcome): Promise<ToldOutcome> {
+  const originals = outcome.positions.filter((_, place) => outcome.flags[place] !== ACCEPTED)
+  return { ...outcome, forgotten: await forgottenAmong(backend.events, originals) }
+}
+
+async function publishAnswer(
+  caller: Caller,
+  batch: Ingested['batch'],
+  outcome: ToldOutcome,
+): Promise<Answer> {
   const { count, accepted } = outcome
   const before = `{"status":"committed","count":${count},"accepted":${accepted},"duplicates":${count - accepted},"results":`
   return {

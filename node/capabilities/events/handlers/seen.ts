@@ -7,6 +7,7 @@ import { nextTurn } from '../../../front/admission/turns.ts'
 import { answerJson } from '../../../front/http/answer.ts'
 import { type Freshness, waitUntilFresh } from '../../../front/http/wait.ts'
 import type { EventsApi } from '../needs.ts'
+import { forgottenAmong } from './forgotten.ts'
 
 const IDS_A_TURN = 1_000
 
@@ -15,6 +16,7 @@ export async function answerSeen(
   caller: Caller,
   ids: SeenRequest['ids'],
   freshness: Freshness,
+  tellsForgotten: boolean,
 ): Promise<Response> {
   for (const [index, id] of ids.entries()) {
     if ('topic' in id) caller.need('read', id.topic, 'topic', index)
@@ -27,7 +29,11 @@ export async function answerSeen(
     if (start > 0) await nextTurn()
     const part = ids.slice(start, start + IDS_A_TURN)
     const positions = await api.backend.events.positionsOf(part, part.length > 1)
-    const found = part.map((id, place) => resultOf(id, positions[place] ?? null))
+    const forgotten = tellsForgotten ? await forgottenAmong(api.backend.events, positions) : null
+    const found = part.map((id, place) => {
+      const result = resultOf(id, positions[place] ?? null)
+      return forgotten?.has(positions[place]!) ? { ...result, forgotten: true } : result
+    })
     results.push(JSON.stringify(found).slice(1, -1))
   }
   return answerJson(`{"results":[${results.join(',')}]}`)
