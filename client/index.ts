@@ -63,6 +63,7 @@ export type {
 export type { FollowQuery } from './sdk/read/follow.ts'
 export type { RetentionCalls as Retention } from './sdk/retention/retention.ts'
 export type {
+  ForgetPreview,
   Forgotten,
   RetentionRule,
   SetRulesOptions,

@@ -363,17 +363,20 @@ export const COMMANDS = /** @type {const} */ ({
     },
   },
   forget: {
-    summary: 'deletes an event for good, or all events that a topic has now',
+    summary: 'deletes events for good: one, those that match filters, or all that a topic has now',
     operand: ['topic', 'id'],
     options: {
+      ...FILTERS,
       topic: ['TOPIC', "a topic; without an id also a pattern such as 'customers.4711.**'"],
-      id: ['EVENT_ID', 'the event_id; without it, all events of the topic are forgotten'],
-      yes: 'needed to forget all events of a topic',
+      id: ['EVENT_ID', 'the event_id; this one event is forgotten at once'],
+      contains: ['TEXT', 'some field of the payload has this whole value; may be repeated', 'many'],
+      query: ['QUERY', "such as 'email:ana@example.com OR user.id:4711'"],
+      loose: 'match as `search` does: also parts of values, in any case, and a negation alone',
+      yes: 'forget the events; without it, they are only counted',
       nodes: NODES,
       shard: SHARD,
     },
-    notes:
-      'This cannot be undone. The ids stay known, so a retry cannot store a forgotten event again until its id expires.',
+    notes: `${TIMES}\nExits with 1 if nothing matches.\nThis cannot be undone. The ids stay known, so a retry cannot store a forgotten event again until its id expires.`,
   },
   client: {
     summary: 'writes CLIENTS_FILE: the clients, their tokens and their rights',

@@ -35,7 +35,7 @@ export const ORDER: Readonly<Record<string, string>> = {
   'node/capabilities/page': 'common/ explorer/ jobs/ status/ ./',
   cluster:
     'commands.mjs node-flags.mjs node-version.mjs install-lock.mjs setup.mjs packaging/ commands/common/ commands/input/ ' +
-    'shipper/ commands/compare/ commands/backup/ local/ verify/ledger/ commands/publish/ commands/search/ commands/queue/ ' +
+    'shipper/ commands/compare/ commands/backup/ local/ verify/ledger/ commands/publish/ commands/search/ commands/forget/ commands/queue/ ' +
     'verify/chaos/ verify/bench/ verify/soak/ commands/ ./',
 }
 

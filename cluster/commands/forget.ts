@@ -1,27 +1,40 @@
-// `sekali forget`: forgets one event, or all events that a topic has now. Nobody can read them any
-// more, and this cannot be undone.
+// `sekali forget`: forgets one event, the events that pass filters, or all events that a topic has now.
+// Nobody can read them any more, and this cannot be undone.
+//
+// Each shard does its part and prints its lines. Whether nothing has matched is judged over all of them.
 
-import { runCommand, UsageError, type ValuesOf } from './common/args.ts'
-import { inEachShard } from './common/one-call.ts'
+import { runCommand, type ValuesOf } from './common/args.ts'
+import { inEachShard, type ShardCall } from './common/one-call.ts'
+import { PAYLOADS_AS_TEXT } from './common/payload-text.ts'
+import { say } from './common/terminal.ts'
+import { forgetMatches } from './forget/matches.ts'
+import { type Request, requestOf } from './forget/request.ts'
+import { forgetEvent, forgetTopic } from './forget/topic.ts'
 
 await runCommand('forget', main)
 
 async function main(values: ValuesOf<'forget'>): Promise<number> {
-  const { topic, id, yes } = values
-  if (topic === undefined) throw new UsageError('say which topic, or which topic and event_id')
-  if (id === undefined && !yes) {
-    throw new UsageError(`add --yes to forget all events of ${topic}`)
+  const request = requestOf(values, Date.now())
+  let hasMatched = false
+  const inShard = async (call: ShardCall): Promise<number> => {
+    if (await carryOut(request, call, values.yes)) hasMatched = true
+    return 0
   }
-  return inEachShard(values, async ({ sekali: { retention }, print }) => {
-    if (id === undefined) {
-      const { forgotten_to } = await retention.forget({ topic })
-      print(`${topic} is forgotten up to position ${forgotten_to}`)
-      return 0
-    }
-    const { results = [] } = await retention.forget({ ids: [{ topic, event_id: id }] })
-    const { position } = results[0]!
-    if (position === null) print('there is no such event')
-    else print(`the event at position ${position} is forgotten`)
-    return position === null ? 1 : 0
-  })
+  await inEachShard({ ...values, topic: request.topic }, inShard, PAYLOADS_AS_TEXT)
+  if (!hasMatched) return 1
+  if (!values.yes && request.type !== 'event')
+    say('Nothing has changed. Add --yes to forget for good.')
+  return 0
+}
+
+/** Returns whether anything has matched. */
+function carryOut(request: Request, call: ShardCall, isConfirmed: boolean): Promise<boolean> {
+  switch (request.type) {
+    case 'event':
+      return forgetEvent(call, request.topic, request.id)
+    case 'topic':
+      return forgetTopic(call, request.topic, isConfirmed)
+    case 'matches':
+      return forgetMatches(call, request, isConfirmed)
+  }
 }

@@ -2,6 +2,7 @@
 // that read stored events.
 
 import type { TopicsPage } from '../../client/contract/api/read.ts'
+import type { KeptTopic } from '../../client/contract/api/retention.ts'
 import { type Checkpoint, ORIGIN } from '../../raft/core/types.ts'
 import { StoreBehindError } from '../../raft/ports.ts'
 import { readMarks, type StoreMarks } from '../leveldb/marks.ts'
@@ -31,6 +32,7 @@ import type {
   EventCount,
   EventId,
   EventReader,
+  KeptTopicsQuery,
   Packing,
   Page,
   PageQuery,
@@ -271,6 +273,10 @@ export class DedupStateMachine extends ReplicatedState implements EventReader {
 
   cutsOf(topics: readonly string[]): Promise<number[]> {
     return this.read(() => this.#queries.cutsOf(topics))
+  }
+
+  keptTopics(query: KeptTopicsQuery): Promise<KeptTopic[]> {
+    return this.read((last) => this.#queries.keptTopics(query, last))
   }
 
   topicNames(): Promise<readonly string[]> {

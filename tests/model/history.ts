@@ -35,7 +35,7 @@ const STEPS_MAX = 50
 
 /** Kinds of steps that concern the same parts of the product. */
 const THEMES = [
-  ['batch', 'forget', 'forgetIds', 'repeat', 'rest'],
+  ['batch', 'forget', 'forgetIds', 'previewForget', 'repeat', 'rest'],
   ['rule', 'changeRule', 'timePasses', 'repeat'],
   ['backup', 'restore', 'forget'],
   ['work', 'workAndFail', 'push', 'forgetIds'],

@@ -13,6 +13,7 @@ import { startCluster, type TestCluster } from '../../cluster/testing.ts'
 const COMMAND = join(import.meta.dirname, '..', '..', 'cluster', 'sekali.mjs')
 const RIGHTS = {
   shop: { publish: ['**'], read: ['**'] },
+  importer: { publish: ['rows'] },
   watcher: { may: ['observe'] },
   officer: { may: ['observe', 'forget'] },
   accounts: { forget: ['accounts.**'] },
@@ -114,7 +115,7 @@ test('`sekali forget` forgets an event at once, and a topic only with --yes', as
   ]
 
   await run('officer', 'forget', 'customers.1', 'a')
-  await expect(run('officer', 'forget', 'customers.1')).rejects.toThrow('--yes')
+  expect(await run('officer', 'forget', 'customers.1')).toContain('would forget 1 event of')
   expect(await statuses()).toEqual([410, 200])
   await run('officer', 'forget', 'customers.1', '--yes')
   expect(await statuses()).toEqual([410, 410])
@@ -133,6 +134,34 @@ test('the commands delete only within the patterns of a client', async () => {
   )
 
   expect([await statusOf('accounts.1', 'a'), await statusOf('payments', 'a')]).toEqual([410, 200])
+})
+
+test('a filter of `sekali forget` needs the right to read, because its count tells of the content', async () => {
+  await clientOf('shop').publish({ topic: 'people', event_id: 'a', payload: { name: 'ana' } })
+
+  await expect(run('officer', 'forget', 'people', '--where', 'name:ana', '--yes')).rejects.toThrow(
+    'needs the right "read"',
+  )
+  await expect(run('shop', 'forget', 'people', '--where', 'name:ana', '--yes')).rejects.toThrow(
+    'shop may not',
+  )
+  await expect(run('shop', 'forget', 'people')).rejects.toThrow('shop may not')
+  expect(await statusOf('people', 'a')).toBe(200)
+})
+
+test('a client that may only publish learns that its import has the ids of deleted events', async () => {
+  const file = join(directory, 'rows.csv')
+  await writeFile(file, 'id\n1\n')
+  const load = () =>
+    run('importer', 'publish', file, '--csv', '--topic', 'rows', '--id-column', 'id')
+  await load()
+  await load()
+
+  await run('officer', 'forget', 'rows', '--yes')
+
+  await expect(load()).rejects.toThrow(
+    'line 2: it is not stored, because its id belongs to a deleted',
+  )
 })
 
 test('a test cluster with rights says at once that it needs a token', async () => {

@@ -119,10 +119,25 @@ test('`forget` and `retention` reach every shard, and name each', async () => {
   ])
 
   expect(forgot.stdout).toBe(
-    'shard 0 of 2: *.7 is forgotten up to position 1\nshard 1 of 2: *.7 is forgotten up to position 1\n',
+    [
+      'shard 0 of 2: *.7 is forgotten up to position 1; it had 1 event left',
+      'shard 0 of 2:   orders.7: 1 event',
+      'shard 1 of 2: *.7 is forgotten up to position 1; it had 1 event left',
+      'shard 1 of 2:   mails.7: 1 event\n',
+    ].join('\n'),
   )
   expect((await one.node.request('/events/mails.7/1')).status).toBe(410)
   expect(kept.stdout).toMatch(/^(shard 1 of 2: \w+: +mails\.\*\*: .*\n){2}$/)
+})
+
+test('`forget` succeeds if one shard has a match, and fails if none has', async () => {
+  const { one, all } = await startShards()
+  await one.node.publish({ topic: 'mails.8', event_id: '1', payload: { to: 'ana' } })
+  const codeOf = async (words: string) => (await run(all, `forget ${words} --yes`)).code
+
+  expect(await codeOf('--where to:ana')).toBe(0)
+  expect((await one.node.request('/events/mails.8/1')).status).toBe(410)
+  expect(await Promise.all(['--where to:ana', '*.8', '*.9'].map(codeOf))).toEqual([1, 0, 1])
 })
 
 test('`tail` says on standard error that it has missed events', async () => {

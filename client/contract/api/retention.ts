@@ -176,7 +176,14 @@ export const changeRuleResponseSchema = z
   .object({ before: standingRuleSchema.nullable(), after: standingRuleSchema.nullable() })
   .meta({ id: 'ChangeRuleResponse' })
 
-const eventIdSchema = z.strictObject({ topic: z.string(), event_id: z.string() })
+const eventIdSchema = z.strictObject({
+  topic: z.string(),
+  event_id: z.string(),
+  position: z.int().positive().optional().meta({
+    description:
+      'Only the event at this position, as a read has returned it, and no later one with the same id. It may be a CloudEvent.',
+  }),
+})
 const cloudEventIdSchema = z.strictObject({ source: z.string(), id: z.string() })
 
 export const forgetRequestSchema = z
@@ -214,6 +221,30 @@ export const forgetAnswerSchema = z
   })
   .meta({ id: 'ForgetAnswer' })
 
+export const forgetPreviewQuerySchema = z.object({
+  topic,
+  after: z.string().optional().meta({ description: '`next` of the last page.' }),
+})
+
+const keptTopicSchema = z.object({
+  topic: z.string(),
+  events: z.int().nonnegative().meta({ description: 'The events that are not forgotten.' }),
+})
+
+export const forgetPreviewSchema = z
+  .object({
+    topics: z.array(keptTopicSchema).meta({
+      description: 'The topics that the erasure covers, if they have ever had an event.',
+    }),
+    below: z.array(keptTopicSchema).meta({
+      description: 'The topics below those, which it does not cover, if they have events.',
+    }),
+    next: z.string().nullable(),
+  })
+  .meta({ id: 'ForgetPreviewPage' })
+
+export type ForgetPreviewPage = z.infer<typeof forgetPreviewSchema>
+export type KeptTopic = z.infer<typeof keptTopicSchema>
 export type SetRetentionRequest = z.infer<typeof setRetentionRequestSchema>
 export type RetentionAnswer = z.infer<typeof retentionAnswerSchema>
 export type ShownRule = z.infer<typeof standingRuleSchema>

@@ -43,6 +43,12 @@ export function isPattern(topic: string): boolean {
   return topicLevels(topic).some(isWildcard)
 }
 
+/** The pattern of a topic with all topics below it. Null if the pattern includes those already. */
+export function withTopicsBelow(pattern: string): string | null {
+  const last = topicLevels(pattern).at(-1)
+  return last === '**' || last === '>' ? null : `${pattern}.**`
+}
+
 /** True if some topic matches both patterns. */
 export function patternsOverlap(one: string, other: string): boolean {
   if (!isPattern(one) && !isPattern(other)) return one === other

@@ -4,6 +4,7 @@ import type {
   ChangeRuleRequest,
   ChangeRuleResponse,
   ForgetAnswer,
+  ForgetPreviewPage,
   RetentionAnswer,
   SetRetentionRequest,
 } from '../../contract/api/retention.ts'
@@ -21,6 +22,9 @@ export type ChangedRule = ChangeRuleResponse & { readonly shard?: number }
 export type Forgotten = ForgetAnswer & {
   readonly shards?: readonly { readonly shard: number; readonly forgotten_to: number }[]
 }
+
+/** The topics that an erasure would cover, and those below them, with the events that they have. */
+export type ForgetPreview = Omit<ForgetPreviewPage, 'next'>
 
 export interface SetRulesOptions extends CallOptions {
   /** Changes nothing. `would_forget` says what each rule would forget now. */

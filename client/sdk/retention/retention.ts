@@ -5,12 +5,14 @@ import {
   changeRuleResponseSchema,
   type ForgetRequest,
   forgetAnswerSchema,
+  forgetPreviewSchema,
   retentionAnswerSchema,
 } from '../../contract/api/retention.ts'
 import { checked, flag, type Rules } from '../base/options.ts'
-import { CALL_OPTIONS, type CallOptions, type Connection } from '../call/connection.ts'
+import { CALL_OPTIONS, type CallOptions, type Connection, type Query } from '../call/connection.ts'
 import type {
   ChangedRule,
+  ForgetPreview,
   Forgotten,
   RetentionRule,
   RuleChange,
@@ -98,6 +100,29 @@ export class Retention {
     const hasCloudEvents = what.ids?.some((id) => 'source' in id) ?? false
     const scope = hasCloudEvents ? '**' : what.topic
     return this.#connection.ask('POST /forget', forgetAnswerSchema, { body: what, span, scope })
+  }
+
+  /**
+   * Counts what `forget({ topic })` would forget, by topic, and what it would leave in the topics below.
+   *
+   * @example
+   * ```ts
+   * const { topics, below } = await sekali.retention.previewForget('customers.4711')
+   * ```
+   */
+  async previewForget(topic: string, given: CallOptions = {}): Promise<ForgetPreview> {
+    const options = checked('previewForget()', given, CALL_OPTIONS)
+    const preview: ForgetPreview = { topics: [], below: [] }
+    let after: string | null | undefined
+    do {
+      const query: Query = { topic, after }
+      const wanted = { query, scope: topic, span: this.#connection.span(options) }
+      const page = await this.#connection.ask('GET /forget/preview', forgetPreviewSchema, wanted)
+      preview.topics.push(...page.topics)
+      preview.below.push(...page.below)
+      after = page.next
+    } while (after !== null)
+    return preview
   }
 }
 

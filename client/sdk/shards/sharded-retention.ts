@@ -11,6 +11,7 @@ import { isElsewhere } from '../call/failures.ts'
 import { type RetentionCalls, SET_RULES_OPTIONS } from '../retention/retention.ts'
 import type {
   ChangedRule,
+  ForgetPreview,
   Forgotten,
   RetentionRule,
   RuleChange,
@@ -30,6 +31,8 @@ export function shardedRetention(shards: ShardList): RetentionCalls {
       changeRuleInShards(shards, change, checked('changeRule()', given, SET_RULES_OPTIONS)),
     forget: async (what, given = {}) =>
       forgetInShards(shards, what, checked('forget()', given, CALL_OPTIONS)),
+    previewForget: async (topic, given = {}) =>
+      previewInShards(shards, topic, checked('previewForget()', given, CALL_OPTIONS)),
   }
 }
 
@@ -108,6 +111,20 @@ async function forgetIds(
     }
   })
   return { results }
+}
+
+async function previewInShards(
+  shards: ShardList,
+  topic: string,
+  options: CallOptions,
+): Promise<ForgetPreview> {
+  const parts = await inEach(shards, options, async (retention, shard, map) =>
+    isIn(map, shard, topic) ? retention.previewForget(topic, options) : { topics: [], below: [] },
+  )
+  return {
+    topics: parts.flatMap(({ topics }) => topics),
+    below: parts.flatMap(({ below }) => below),
+  }
 }
 
 function isIn(map: Shards, shard: number, topic: string): boolean {

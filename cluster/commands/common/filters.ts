@@ -1,4 +1,4 @@
-// Reads the options with which `search`, `count`, `tail` and `work` choose events.
+// Reads the options with which `search`, `count`, `tail`, `work` and `forget` choose events.
 
 import { patternFault } from '../../../client/contract/api/topic.ts'
 import { asInstant, isInstant } from '../../../client/contract/instant.ts'

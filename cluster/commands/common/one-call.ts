@@ -1,6 +1,7 @@
 // For commands that ask the cluster a few questions and then end.
 
 import { SekaliError } from '../../../client/errors.ts'
+import type { PayloadOptions } from '../../../client/sdk/base/payload.ts'
 import { Sekali } from '../../../client/sekali.ts'
 import { CommandError } from './args.ts'
 import { Complaints, tokenOf } from './nodes.ts'
@@ -26,13 +27,14 @@ export interface ShardCall {
 export async function inEachShard(
   values: Parameters<typeof scopeOf>[0] & { readonly topic: string | undefined },
   work: (call: ShardCall) => Promise<number>,
+  options: PayloadOptions = {},
 ): Promise<number> {
   const scope = await scopeOf(values, { topic: values.topic, waitMs: WAIT_MS })
   const failures: string[] = []
   let code = 0
   for (const shard of scope.shards) {
     try {
-      code = Math.max(code, await inShard(shard, scope, work))
+      code = Math.max(code, await inShard(shard, scope, work, options))
     } catch (error) {
       if (!(error instanceof SekaliError || error instanceof CommandError)) throw error
       failures.push(`${prefixOf(shard)}${error.message}`)
@@ -46,10 +48,17 @@ async function inShard(
   shard: ChosenShard,
   { map }: Scope,
   work: (call: ShardCall) => Promise<number>,
+  options: PayloadOptions,
 ): Promise<number> {
   const { urls: nodes, number } = shard
   const complaints = new Complaints(nodes, say)
-  const sekali = new Sekali({ nodes, shard: number, token: tokenOf(), ...complaints.options })
+  const sekali = new Sekali({
+    nodes,
+    shard: number,
+    token: tokenOf(),
+    ...complaints.options,
+    ...options,
+  })
   try {
     return await work({
       sekali,

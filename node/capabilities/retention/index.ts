@@ -9,6 +9,7 @@ import {
   SPARED_JOBS_LOG_FORMAT,
 } from '../../machine/formats/log-format.ts'
 import type { Replicated } from '../../machine/records/replicated-records.ts'
+import { forgetPreviewRoutes } from './forget-preview.ts'
 import { forgetRoutes } from './forget-routes.ts'
 import { Keeper } from './keeper.ts'
 import { Loan } from './loan.ts'
@@ -63,7 +64,9 @@ export const retention: Capability & Replicated = {
     node.backend.onMoved(() => void keeper.tick())
     storeErasuresAtOnce(node.backend)
     return {
-      routes: retentionRoutes(node, service, loan).route('/', forgetRoutes(node, service)),
+      routes: retentionRoutes(node, service, loan)
+        .route('/', forgetPreviewRoutes(node))
+        .route('/', forgetRoutes(node, service)),
       metrics: {
         sekali_retention_rules: gauge('Rules of retention.', () => machine.rules.length),
         sekali_retention_rules_paused: gauge(

@@ -11,6 +11,7 @@ import type { ErasedEvent } from '../../machine/erasures/erasure.ts'
 import { Scope } from '../../machine/erasures/scope.ts'
 import { OneAtATime } from '../../util/one-at-a-time.ts'
 import type { ChangeRule, RetentionOp, Terms } from './ops.ts'
+import { positionsWithPinned } from './pinned-ids.ts'
 import { RetentionMachine } from './retention-machine.ts'
 import { type IdToErase, positionsToErase } from './rights.ts'
 import { changed, faultOf, termsOf } from './rules.ts'
@@ -114,7 +115,9 @@ export class RetentionService extends RecordsService<RetentionOp, RetentionMachi
   ): Promise<readonly (number | null)[]> {
     const { backend } = this.node
     await waitForEarlierWrites(backend, deadlineMs)
-    const found = await positionsToErase(backend.events, ids)
+    const found = await positionsWithPinned(backend.events, ids, (others) =>
+      positionsToErase(backend.events, others),
+    )
     const positions = found.filter((position) => position !== null)
     if (!this.machine.hasErasureLog) {
       if (positions.length > 0) await this.ask({ type: 'forgetEvents', positions }, guard)

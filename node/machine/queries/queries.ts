@@ -1,6 +1,7 @@
 // Reads stored events from the database. Events that arrive during a read are not in its answer.
 
 import type { TopicsPage } from '../../../client/contract/api/read.ts'
+import type { KeptTopic } from '../../../client/contract/api/retention.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import { pairsOf, type SortedStore } from '../../leveldb/sorted-store.ts'
 import { FewAtATime } from '../../util/few-at-a-time.ts'
@@ -23,11 +24,12 @@ import { eventJson } from '../formats/event-json.ts'
 import { CONTENT_RANGES, idKey, nameIn, nameKey, positionIn } from '../formats/keys.ts'
 import { positionsOfIds } from '../ids/stored-ids.ts'
 import { Scan, type Scanned } from './scan.ts'
-import { COUNTING_READS_AT_ONCE, countEvents } from './topics.ts'
+import { COUNTING_READS_AT_ONCE, countEvents, wantedTopicNames } from './topics.ts'
 import type {
   EventBlock,
   EventCount,
   EventId,
+  KeptTopicsQuery,
   Page,
   PageQuery,
   RenderEvent,
@@ -258,6 +260,39 @@ export class StoreQueries {
     const scopes = topics.map((topic) => new Scope(topic))
     const erased = index.highest === 0 ? [] : await index.upTo(scopes)
     return scopes.map((scope, place) => Math.max(this.#cuts.upToFor(scope), erased[place] ?? 0))
+  }
+
+  /** By the running totals of the topic index, so the time depends on the topics and the single erasures. */
+  async keptTopics(query: KeptTopicsQuery, last: number): Promise<KeptTopic[]> {
+    const topics = await wantedTopicNames(this.#store, query, last)
+    if (topics.length === 0) return []
+    const cuts = await this.cutsOf(topics)
+    const [all, cut] = await Promise.all([
+      this.countsUpTo(
+        topics.map((topic) => [topic, last]),
+        last,
+      ),
+      this.countsUpTo(
+        topics.map((topic, place) => [topic, cuts[place]!]),
+        last,
+      ),
+    ])
+    const kept = topics.map((topic, place) => ({
+      topic,
+      events: all[place]!.events - cut[place]!.events,
+    }))
+    const places = new Map(topics.map((topic, place) => [topic, place]))
+    const subtract = (position: number, topic: string): void => {
+      const place = places.get(topic)
+      if (place !== undefined && position > cuts[place]!) kept[place]!.events -= 1
+    }
+    for await (const erased of this.#erasures.index.eventsAfter(Math.min(...cuts), last))
+      for (const [position, , topic] of erased) subtract(position, topic)
+    const ofFormatTwo = this.#cuts.singleAfter(0).map(([position]) => position)
+    for (const [position, topic] of await this.#groups.topicsAt(ofFormatTwo))
+      subtract(position, topic)
+    // An expiry of ids during this read takes events out of the totals that are subtracted again.
+    return kept.map(({ topic, events }) => ({ topic, events: Math.max(0, events) }))
   }
 
   /** All events of the scope up to there are forgotten. Exact only if that is `from` or later. */

@@ -3,8 +3,15 @@
 import { batchesOf, lastOf, type SortedStore } from '../../leveldb/sorted-store.ts'
 import type { FewAtATime } from '../../util/few-at-a-time.ts'
 import { type EventGroups, positionsIn } from '../formats/event-groups.ts'
-import { CONTENT_RANGES, nameIn, topicKey, topicState } from '../formats/keys.ts'
-import type { EventCount, TopicAt } from './types.ts'
+import {
+  CONTENT_RANGES,
+  nameIn,
+  nameKey,
+  positionIn,
+  topicKey,
+  topicState,
+} from '../formats/keys.ts'
+import type { EventCount, KeptTopicsQuery, TopicAt } from './types.ts'
 
 const READS_AT_ONCE = 16
 /** Of events. Each read can hold megabytes. With fewer, a scrape of a busy node waits for too many turns of the event loop. */
@@ -14,6 +21,28 @@ export async function readTopicNames(store: SortedStore): Promise<string[]> {
   const names: string[] = []
   for await (const pairs of batchesOf(store, CONTENT_RANGES.name))
     for (const [key] of pairs) names.push(Buffer.from(nameIn(key)).toString())
+  return names
+}
+
+/** Of the topics that have an event up to the position `last`. */
+export async function wantedTopicNames(
+  store: SortedStore,
+  { prefix, after, limit, isWanted }: KeptTopicsQuery,
+  last: number,
+): Promise<string[]> {
+  const first = nameKey(Buffer.from(prefix))
+  const resumed = nameKey(Buffer.from(after ?? ''))
+  const gte = Buffer.compare(first, resumed) < 0 ? resumed : first
+  // No byte of UTF-8 is 0xff.
+  const lte = Buffer.concat([first, Buffer.of(0xff)])
+  const names: string[] = []
+  for await (const pairs of batchesOf(store, { gte, lte })) {
+    for (const [key, value] of pairs) {
+      const name = Buffer.from(nameIn(key)).toString()
+      if (name === after || positionIn(value) > last || !isWanted(name)) continue
+      if (names.push(name) === limit) return names
+    }
+  }
   return names
 }
 

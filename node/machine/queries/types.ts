@@ -1,6 +1,7 @@
 // Types for reading stored events.
 
 import type { SeenRequest, TopicsPage } from '../../../client/contract/api/read.ts'
+import type { KeptTopic } from '../../../client/contract/api/retention.ts'
 import type { Index } from '../../../raft/core/types.ts'
 import type { TimeRange } from '../columns/head.ts'
 import type { Cuts } from '../erasures/cuts.ts'
@@ -108,6 +109,14 @@ export interface EventCount {
   readonly lastPosition: number
 }
 
+export interface KeptTopicsQuery {
+  /** No other names are read. */
+  readonly prefix: string
+  readonly after: string | null
+  readonly limit: number
+  readonly isWanted: (topic: string) => boolean
+}
+
 export interface EventReader {
   /** Changes when the store is given up. What was read before may have had wrong positions. */
   readonly generation: number
@@ -174,6 +183,8 @@ export interface EventReader {
   countsUpTo(asked: readonly TopicAt[]): Promise<EventCount[]>
   /** `forgottenTo` for each of these topics. */
   cutsOf(topics: readonly string[]): Promise<number[]>
+  /** The next topics in the order of their names, with the events that are not forgotten. */
+  keptTopics(query: KeptTopicsQuery): Promise<KeptTopic[]>
   topicNames(): Promise<readonly string[]>
   /** The watermark of time. A read that begins now finds all deferred events up to it, and no more can come. */
   readonly dueToMs: number

@@ -111,10 +111,26 @@ const ownersIn = (shard: Shard, topic: string) =>
 const hasIds = ({ topic }: { topic: string }, model: Model): boolean =>
   ownersIn(model.shardsOf(topic)[0]!, topic).length > 0
 
+const hasHadEvents = (model: Model, pattern: string): boolean =>
+  model.shards.some((shard) => shard.matching(pattern).length > 0)
+
 export const RETENTION_STEPS: Kinds = {
   forget: kind({ pattern }, async ({ pattern }, model, world) => {
-    await run(world, 'forget', [pattern, '--yes'])
+    await run(world, 'forget', [pattern, '--yes'], !hasHadEvents(model, pattern))
     for (const shard of model.shards) shard.forget(shard.matching(pattern), false)
+  }),
+
+  /** The preview counts what a reader gets. */
+  previewForget: kind({ pattern }, async ({ pattern }, model, world) => {
+    const { topics } = await world.sekali.retention.previewForget(pattern)
+    const count = topics.reduce((sum, { events }) => sum + events, 0)
+    const events = model.shards.flatMap((shard) => shard.readable(pattern))
+    const least = events.filter(({ content }) => content === 'kept').length
+    must(least <= count && count <= events.length, 'a preview counts the kept events', {
+      topics,
+      least,
+      most: events.length,
+    })
   }),
 
   forgetIds: kind(
@@ -149,7 +165,7 @@ export const RETENTION_STEPS: Kinds = {
       })
       const isDone = code === 0
       must(
-        isDone || model.homes(pattern).join() !== String(shard),
+        isDone || model.homes(pattern).join() !== String(shard) || !hasHadEvents(model, pattern),
         'forget has a true exit code',
         output,
       )

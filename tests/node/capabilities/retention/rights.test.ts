@@ -35,6 +35,34 @@ const cloudEvents = (...ids: string[]) => ({ ids: ids.map((id) => ({ source: '/s
 const positionsIn = ({ body }) => body.results.map(({ position }) => position)
 
 describe('an erasure', () => {
+  test('has a preview, which names no topic below that the client may neither forget nor read', async () => {
+    const { admin, accounts } = await start()
+    for (const topic of ['leads.1', 'leads.1.notes', 'customers.1.orders'])
+      await admin('POST /publish', { topic, event_id: 'a' })
+    const preview = async (topic: string) =>
+      (await accounts(`GET /forget/preview?topic=${topic}`)).body
+
+    expect(await preview('payments')).toMatchObject({ code: 'forbidden' })
+    expect(await preview('leads.1')).toEqual({
+      topics: [{ topic: 'leads.1', events: 1 }],
+      below: [],
+      next: null,
+    })
+    expect((await preview('customers.1')).below).toEqual([
+      { topic: 'customers.1.orders', events: 1 },
+    ])
+  })
+
+  test('by position neither erases nor shows an event of another topic', async () => {
+    const { admin, accounts, kept } = await start()
+    const ids = [1, 3].map((position) => ({ topic: 'customers.1', event_id: 'plain', position }))
+
+    expect(positionsIn(await accounts('POST /forget', { ids }))).toEqual([1, null])
+    expect(await kept()).toEqual([2, 3, 4])
+    await admin('POST /forget', { topic: 'payments' })
+    expect(positionsIn(await accounts('POST /forget', { ids }))).toEqual([1, null])
+  })
+
   test('of a topic or pattern must lie within one pattern of the right', async () => {
     const { accounts, kept } = await start()
 
