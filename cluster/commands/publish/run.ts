@@ -10,7 +10,7 @@ import { textFault, topicFault } from '../../../client/contract/api/topic.ts'
 import type { TimeOptions } from '../../../client/contract/logs/log-time.ts'
 import { parseTimeFormat } from '../../../client/contract/logs/time-formats.ts'
 import { isTimeZone, TimeZone, ZONE_FAULT } from '../../../client/contract/logs/time-zone.ts'
-import { systemPorts } from '../../../client/sdk/call/ports.ts'
+import { type Ports, systemPorts } from '../../../client/sdk/call/ports.ts'
 import { Sekali, type SekaliOptions } from '../../../client/sekali.ts'
 import { verdictsOf } from '../../shipper/files/verdicts.ts'
 import type { DestinationOptions } from '../../shipper/lines/destination.ts'
@@ -79,8 +79,7 @@ export async function publish(values: Options): Promise<number> {
       complaints.retrying(retry)
     },
   }
-  const ports = systemPorts({ prefer: mustStoreAll(values) ? PREFER_FORGOTTEN : undefined })
-  const sekali = new Sekali(options, { ...ports, outlastsRefusal: patience.outlasts })
+  const sekali = new Sekali(options, { ...portsFor(values), outlastsRefusal: patience.outlasts })
   const input = await openInput(values, env, stop, {
     sekali: notingLookups(sekali, onResponse),
     nodes: shards.join(';'),
@@ -116,8 +115,9 @@ export async function publish(values: Options): Promise<number> {
 }
 
 /** A follower of logs outlives the retention of its lines, so for it a deleted line is a shipped one. */
-function mustStoreAll({ ndjson, lines, isShip, follow }: Options): boolean {
-  return (ndjson ?? lines) !== undefined && !isShip && !follow
+function portsFor({ ndjson, lines, isShip, follow }: Options): Ports {
+  const mustStoreAll = (ndjson ?? lines) !== undefined && !isShip && !follow
+  return systemPorts({ prefer: mustStoreAll ? PREFER_FORGOTTEN : undefined })
 }
 
 function notesOnDuplicates({ uncompared, deleted }: Tally, isImport: boolean): string[] {
