@@ -9,7 +9,7 @@ import type { TopicPattern } from '../../util/topic-pattern.ts'
 import type { ScopedRule } from './rules.ts'
 
 /** So many groups are named for one rule, those with the oldest jobs first. */
-export const WAITS_NAMED_MAX = 20
+const WAITS_NAMED_MAX = 20
 
 /** Up to which positions the limits of a rule are exceeded. */
 export interface Due {

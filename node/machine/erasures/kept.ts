@@ -1,8 +1,6 @@
 // A check that goes before an op whose proposer has seen that some events are stored. It refuses the request
 // if a rule has deleted one of them since.
 
-import type { AddressedOp } from '../records/contract.ts'
-
 /** An op of retention, from log format 11 on. */
 export interface Kept {
   readonly type: 'kept'
@@ -10,7 +8,7 @@ export interface Kept {
 }
 
 /** `topics`: by position. */
-export function keptCheck(topics: ReadonlyMap<number, string>): AddressedOp {
+export function keptCheck(topics: ReadonlyMap<number, string>): readonly ['retention', Kept] {
   const events = [...Map.groupBy(topics.keys(), (position) => topics.get(position)!)]
-  return ['retention', { type: 'kept', events } satisfies Kept]
+  return ['retention', { type: 'kept', events }]
 }

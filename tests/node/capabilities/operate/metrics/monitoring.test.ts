@@ -7,6 +7,7 @@ import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { readClients } from '../../../../../client/contract/files/clients-file.ts'
 import { startNodes } from '../../../harness.ts'
+import { changeRule, MINUTE_MS, pass, useNewestFormat } from '../../retention/tools.ts'
 import { dashboardQueries, MONITORING, metricsIn, type Panel, readDashboard } from './dashboard.ts'
 
 const sha256 = hash('sha256', 't')
@@ -14,9 +15,12 @@ const sha256 = hash('sha256', 't')
 /** Every name that can stand in a query. */
 async function shownText(): Promise<string> {
   const [leader, follower] = await startNodes(2)
+  await useNewestFormat([leader!, follower!])
   await leader!.publish({ topic: 'a', event_id: '1' })
   const headers = { 'content-type': 'application/json' }
   await leader!.request('/queue/groups', { method: 'PUT', headers, body: '{"topic":"a"}' })
+  await changeRule(leader!, { topic: 'a', max_age_sec: 60 })
+  await pass([leader!, follower!], 3 * MINUTE_MS)
   follower!.clock.advance(1_000)
   leader!.view.gossip.hear('n2', follower!.told.at(-1)!)
   leader!.api.access.replace(
