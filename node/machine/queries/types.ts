@@ -153,7 +153,10 @@ export interface EventReader {
     isWanted?: (topic: string) => boolean,
   ): Promise<TopicsPage>
   /** Reads leave out what the cluster has forgotten. `version` changes whenever that grows. */
-  readonly cuts: Pick<Cuts, 'version' | 'ids' | 'logged' | 'borrow' | 'unpurged' | 'isIncomplete'>
+  readonly cuts: Pick<
+    Cuts,
+    'version' | 'all' | 'ids' | 'logged' | 'borrow' | 'borrowed' | 'unpurged' | 'isIncomplete'
+  >
   readonly hasForgotten: boolean
   /** The number of the last erasure. */
   readonly erasures: number

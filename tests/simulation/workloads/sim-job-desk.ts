@@ -63,7 +63,7 @@ export function openDesk({ running, process }: SimNode, world: World) {
   }
   const service = new WatchedService(node)
   const { backlog } = service
-  const sweep = new Sweep(node, service, backlog)
+  const sweep = new Sweep({ ...node, turns: { run: async (work) => work() } }, service, backlog)
   backend.onMoved(() => void sweep.tick().catch(node.onFault))
   const deferred = new DeferredCounts(backend.events, backlog)
   return {

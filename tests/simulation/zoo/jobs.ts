@@ -57,10 +57,10 @@ const BELOW_THE_FRONTIER = [
     'all.passed - kept',
   ),
   job(
-    'capabilities/queue/local/sweep.ts',
+    'capabilities/queue/local/unchecked.ts',
     'the sweep overlooks a message that comes below the frontier',
-    'position > after || (tag?.turn?.[1] ?? 0) > turn',
-    'position > after',
+    ' || (tag?.turn?.[1] ?? 0) > turn',
+    '',
   ),
 ]
 

@@ -1,76 +1,97 @@
 // Drops the messages whose events are forgotten, with their reasons, so that they are in no record
 // and no count. `decide` cannot read events; so a node reads them here, and proposes what to drop.
+//
+// Each group has rounds of its own, and the rounds that run take turns, batch by batch. A message is
+// dropped only if its own event was read as forgotten.
 
 import { SekaliError } from '../../../../client/errors.ts'
 import type { Node } from '../../../front/api.ts'
+import { OneAtATime } from '../../../util/one-at-a-time.ts'
 import type { RenderEvent } from '../../events/index.ts'
 import type { Group } from '../replicated/group.ts'
-import { CHANGED_PER_ENTRY_MAX } from '../replicated/limits.ts'
 import type { Backlog } from './backlog.ts'
+import { type Moment, NewlyForgotten, NO_CHANGE, rangesIn } from './newly-forgotten.ts'
+import { PositionSet } from './position-set.ts'
 import type { QueueService } from './queue-service.ts'
+import { batchesOf, type Unchecked } from './unchecked.ts'
 
-const PAUSE_MS = 1_000
-/** With millions of dead messages, a round is long. It then gets this share of the time. */
-const SHARE_OF_TIME = 0.05
+const PAUSE_MS = 500
+/**
+ * Each erasure of one topic of a pattern makes a group read its whole backlog again. What it reads
+ * in vain then gets this share of the time, and may be so far ahead of that share.
+ */
+export const REREADING = { share: 0.05, aheadMsMax: 120_000 }
 /** A request waits for the sweep of a group only if that has no more messages than this. */
 const SWEPT_AT_ONCE_MAX = 10_000
 
 const KEPT = Uint8Array.of(1)
 const kept: RenderEvent = () => KEPT
 
+type SweepNode = Pick<Node, 'backend' | 'monotonicMs'> & { turns: Pick<Node['turns'], 'run'> }
+/** Runs the work on one batch. */
+type Run = <Result>(work: () => Promise<Result>) => Promise<Result>
+
 interface Swept {
-  /** Of the cuts. */
-  readonly version: number
-  /** No message up to this position was forgotten at that version. */
+  readonly moment: Moment
+  /** No message up to this position was forgotten at that moment. */
   readonly upTo: number
-  /** Except those with a later turn: a deferred or replayed message can come below the frontier. */
+  /** Except those with a later turn. */
   readonly turn: number
+  /** And except these, which workers held. Ascending. */
+  readonly held: readonly number[]
 }
 
 export class Sweep {
-  readonly #node: Pick<Node, 'backend' | 'monotonicMs'>
+  readonly #node: SweepNode
   readonly #service: QueueService
   readonly #backlog: Backlog
+  readonly #forgotten: NewlyForgotten
   readonly #swept = new WeakMap<Group, Swept>()
+  /** By the monotonic clock: when the share of time will have paid for a group's rereading. */
+  readonly #paidAtMs = new WeakMap<Group, number>()
+  readonly #running = new Set<Group>()
+  readonly #batches = new OneAtATime()
   #nextMs = 0
 
-  constructor(
-    node: Pick<Node, 'backend' | 'monotonicMs'>,
-    service: QueueService,
-    backlog: Backlog,
-  ) {
+  constructor(node: SweepNode, service: QueueService, backlog: Backlog) {
     this.#node = node
     this.#service = service
     this.#backlog = backlog
+    this.#forgotten = new NewlyForgotten(node.backend.events)
   }
 
   /** Call this often. Only the leader sweeps in the background. */
   async tick(): Promise<void> {
     const { backend, monotonicMs } = this.#node
-    const startMs = monotonicMs()
-    if (startMs < this.#nextMs) return
-    this.#nextMs = Number.POSITIVE_INFINITY
-    try {
-      if (backend.standing().role !== 'leader') return
-      for (const group of [...this.#service.machine.groups]) await this.#sweep(group)
-    } finally {
-      const endMs = monotonicMs()
-      this.#nextMs = endMs + Math.max(PAUSE_MS, (endMs - startMs) / SHARE_OF_TIME)
-    }
+    const nowMs = monotonicMs()
+    if (nowMs < this.#nextMs) return
+    this.#nextMs = nowMs + PAUSE_MS
+    if (backend.standing().role !== 'leader') return
+    const isDue = (group: Group): boolean =>
+      !this.#running.has(group) && (this.#paidAtMs.get(group) ?? 0) <= nowMs + REREADING.aheadMsMax
+    const due = [...this.#service.machine.groups].filter(isDue)
+    await Promise.all(due.map((group) => this.#sweepInBackground(group)))
   }
 
   /** Before the figures of a group are shown. */
   async catchUp(group: Group): Promise<void> {
-    const { messages, parked, deadLetters } = group
-    if (messages.size + parked.count + deadLetters.count <= SWEPT_AT_ONCE_MAX)
-      await this.#sweep(group)
+    if (sizeOf(group) <= SWEPT_AT_ONCE_MAX) await this.#sweep(group, (work) => work())
   }
 
-  async #sweep(group: Group): Promise<void> {
+  async #sweepInBackground(group: Group): Promise<void> {
+    this.#running.add(group)
+    try {
+      await this.#sweep(group, (work) => this.#batches.run(work))
+    } finally {
+      this.#running.delete(group)
+    }
+  }
+
+  async #sweep(group: Group, run: Run): Promise<void> {
     if (!this.#service.machine.countsLosses) return
     try {
-      if (group.record.base === undefined) await this.#beginToCount(group)
-      await this.#dropForgotten(group)
+      if (group.record.base === undefined) await run(() => this.#beginToCount(group))
+      if (this.#node.backend.events.hasForgotten) await this.#round(group, run)
     } catch (error) {
       // Without a leader, for example, the next round does it.
       if (!(error instanceof SekaliError)) throw error
@@ -84,50 +105,65 @@ export class Sweep {
     await this.#service.setBase(group, passed - (record.stocked ?? 0))
   }
 
-  async #dropForgotten(group: Group): Promise<void> {
-    const { events } = this.#node.backend
-    if (!events.hasForgotten) return
-    const { version } = events.cuts
-    const before = this.#swept.get(group)
-    const swept = before?.version === version ? before : { upTo: 0, turn: 0 }
-    let upTo = group.frontier
-    const turn = group.lastTurn
-    if (swept.upTo >= upTo && swept.turn >= turn) return
-    for (const positions of messagesAfter(swept, group)) {
-      const found = await events.at(positions, kept)
-      const forgotten = positions.filter((_, place) => found[place]!.length === 0)
-      const isHeld = (position: number) => group.messages.get(position)?.state === 'held'
-      const free = forgotten.filter((position) => !isHeld(position))
-      if (free.length > 0) await this.#service.drop(group, free)
-      // A worker may finish what it has. If it gives the message back, a later round drops it.
-      const left = forgotten.find((position) => group.has(position))
-      if (left !== undefined) upTo = Math.min(upTo, left - 1, group.frontier - 1)
+  async #round(group: Group, run: Run): Promise<void> {
+    const moment = this.#forgotten.now()
+    const { frontier: upTo, lastTurn: turn } = group
+    const before = this.#swept.get(group) ?? { moment, upTo: 0, turn: 0, held: [] }
+    const isSame = before.moment === moment && before.upTo === upTo && before.turn === turn
+    if (isSame && before.held.length === 0) return
+    const change = sizeOf(group) === 0 ? NO_CHANGE : await this.#forgotten.since(before.moment)
+    const { topic } = group.record
+    const erased = rangesIn(topic, change.erasedTopics)
+    const unseen = [before.upTo, Number.POSITIVE_INFINITY] as const
+    const ranges = [unseen, ...erased, ...rangesIn(topic, change.cuts)]
+    const unchecked: Unchecked = {
+      positions: new PositionSet(ranges, [change.erasedPositions, before.held]),
+      turn: turn > before.turn ? before.turn : Number.POSITIVE_INFINITY,
     }
-    this.#swept.set(group, { version, upTo, turn })
+    const held = await this.#dropAmong(group, batchesOf(group, unchecked), run, erased.length > 0)
+    if (held !== null) this.#swept.set(group, { moment, upTo, turn, held })
+  }
+
+  /** Returns the forgotten messages that are left, or null if the group is gone. */
+  async #dropAmong(
+    group: Group,
+    batches: Iterator<number[], undefined>,
+    run: Run,
+    isRereading: boolean,
+  ): Promise<number[] | null> {
+    const { turns, monotonicMs } = this.#node
+    const left = new Set<number>()
+    while (this.#service.machine.groupAt(group.number) === group) {
+      const { value: positions } = await turns.run(() => batches.next())
+      if (positions === undefined) return [...left].sort((one, other) => one - other)
+      if (positions.length === 0) continue
+      const startMs = monotonicMs()
+      const forgotten = await run(() => this.#dropIfForgotten(group, positions))
+      // With the wait for other groups, so that all of them together keep to the share.
+      const vainMs = (monotonicMs() - startMs) * (1 - forgotten.length / positions.length)
+      if (isRereading) this.#charge(group, vainMs)
+      // A worker may finish what it has. If it gives the message back, a later round drops it.
+      for (const position of forgotten)
+        if (group.messages.has(position) || group.deadLetters.get(position)) left.add(position)
+    }
+    return null
+  }
+
+  /** Returns those that are forgotten. */
+  async #dropIfForgotten(group: Group, positions: readonly number[]): Promise<number[]> {
+    const found = await this.#node.backend.events.at(positions, kept)
+    const forgotten = positions.filter((_, place) => found[place]!.length === 0)
+    const free = forgotten.filter((position) => group.messages.get(position)?.state !== 'held')
+    if (free.length > 0) await this.#service.drop(group, free)
+    return forgotten
+  }
+
+  #charge(group: Group, vainMs: number): void {
+    const fromMs = Math.max(this.#paidAtMs.get(group) ?? 0, this.#node.monotonicMs())
+    this.#paidAtMs.set(group, fromMs + vainMs / REREADING.share)
   }
 }
 
-/** In ascending parts, and in the order of the states, because a message can move on meanwhile. */
-function* messagesAfter(
-  { upTo: after, turn }: Omit<Swept, 'version'>,
-  group: Group,
-): Generator<number[]> {
-  for (const [positions, , , turns] of group.parked.parts.snapshot()) {
-    const parked = positions.filter((at, place) => at > after || (turns?.[place] ?? 0) > turn)
-    if (parked.length > 0) yield parked.sort((one, other) => one - other)
-  }
-  const live = [...group.messages.values()]
-    .filter(({ position, tag }) => position > after || (tag?.turn?.[1] ?? 0) > turn)
-    .map(({ position }) => position)
-  live.sort((one, other) => one - other)
-  while (live.length > 0) yield live.splice(0, CHANGED_PER_ENTRY_MAX)
-  for (let last = after; ;) {
-    const dead: number[] = []
-    for (const { position } of group.deadLetters.after(last)) {
-      if (dead.push(position) === CHANGED_PER_ENTRY_MAX) break
-    }
-    if (dead.length === 0) return
-    yield dead
-    last = dead.at(-1)!
-  }
+function sizeOf({ messages, parked, deadLetters }: Group): number {
+  return messages.size + parked.count + deadLetters.count
 }

@@ -110,8 +110,11 @@ export class Parked {
   /** Those of the positions that are parked behind a head. */
   among(positions: readonly number[]): Set<number> {
     const asked = new Set(positions.filter((position) => !this.#laneByHead.has(position)))
-    const near = this.parts.having(asked).flatMap((part) => this.parts.positionsOf(part))
-    return new Set(near.filter((position) => asked.has(position)))
+    const found = new Set<number>()
+    for (const part of this.parts.having(asked))
+      for (const position of this.parts.positionsOf(part))
+        if (asked.has(position)) found.add(position)
+    return found
   }
 
   /** The lowest `limit` positions above `after` in the lanes of some keys, and perhaps more, in no order. */

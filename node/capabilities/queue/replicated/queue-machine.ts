@@ -405,7 +405,8 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
     if (group === undefined) return { acked: [] }
     const distinct = [...new Set(positions)]
     const free = distinct
-      .flatMap((position) => group.messages.get(position) ?? [])
+      .map((position) => group.messages.get(position))
+      .filter((message) => message !== undefined)
       .filter(({ state, bundle }) => state !== 'held' || bundle === token)
     const dead = distinct.filter((position) => group.deadLetters.get(position) !== undefined)
     const parked = group.parked.among(distinct)

@@ -40,6 +40,9 @@ import { areStored } from './legacy-results.ts'
 import { type Named, positionsOf } from './named-messages.ts'
 import { groupFor } from './set-up.ts'
 
+/** Beyond its wait, a poll skips forgotten messages for so long. Clients give up a try a second later. */
+export const SKIPPING_MS_MAX = 2_000
+
 const BRINGS_EVENTS = [
   ...(['invalid_event', 'event_too_large', 'overloaded', 'client_limit', 'disk_full'] as const),
 ]
@@ -214,19 +217,22 @@ async function publish(api: QueueApi, c: Context<Env>): Promise<Response> {
 }
 
 async function consume(api: QueueApi, request: HotRequest): Promise<Answer> {
-  const { service, messages } = api
+  const { service, messages, monotonicMs } = api
   const asked = await readJsonBody(api, request, CONSUME_READER, undefined)
   request.caller.need('work', asked.topic, 'topic')
   const group = await groupFor(api, asked, request.guard)
-  const take = () => service.take(group, askedBy(request, asked.topic, asked))
-  let taken = await take()
+  const wish = askedBy(request, asked.topic, asked)
+  const startMs = monotonicMs()
+  let taken = await service.take(group, wish)
   let texts = await messages.read(service, group, taken)
   while (taken.token !== 0 && texts.length === 0) {
     // All of these events are forgotten.
-    taken = await take()
+    const spentMs = monotonicMs() - startMs
+    if (spentMs >= wish.waitMs + SKIPPING_MS_MAX) break
+    taken = await service.take(group, { ...wish, waitMs: Math.max(0, wish.waitMs - spentMs) })
     texts = await messages.read(service, group, taken)
   }
-  if (taken.token === 0) return { body: '{"messages":[]}' }
+  if (texts.length === 0) return { body: '{"messages":[]}' }
   // Without `max`, there is only one message. Clients can read it as
   // `answer.messages[0].payload` or simply as `answer.payload`.
   const end = asked.max === undefined ? `,${texts[0]!.slice(1)}` : '}'
