@@ -2,9 +2,10 @@
 // With `--nodes 0`, the node runs in this process, so that `node --cpu-prof` sees it.
 //
 //   node tests/tools/jobs/forgotten.ts [--nodes 1] [--jobs 400000] [--sources 1,10000] [--group fair]
-//                                      [topic] [pattern] [ids] [rule]
+//                                      [--spread 0] [topic] [pattern] [ids] [rule]
 //
 // `pattern` and `ids` leave a live job after each four forgotten ones. `rule` sets an age limit.
+// `--spread` delays each job by up to so many seconds, so that they fall due in another order.
 
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
@@ -34,10 +35,12 @@ const { values, positionals } = parseArgs({
     nodes: { type: 'string', default: '1' },
     jobs: { type: 'string', default: '400000' },
     sources: { type: 'string', default: '1,10000' },
+    spread: { type: 'string', default: '0' },
     group: { type: 'string', default: 'fair' },
   },
 })
 const forgottenCount = Number(values.jobs)
+const spread = Number(values.spread)
 
 async function startHere() {
   const directory = mkdtempSync(path.join(tmpdir(), 'sekali-forgotten-'))
@@ -83,6 +86,7 @@ async function measure(kind, sources, nodes, sekali, warnings) {
     topic: isMixed && at % LIVE_EVERY === LIVE_EVERY - 1 ? 'jobs.live.a' : 'jobs.old.a',
     event_id: `${at}`,
     source: `customer-${Math.floor(at / LIVE_EVERY) % sources}`,
+    ...(spread > 0 && { delay_sec: 1 + (at % spread) }),
   }))
   const others = Array.from({ length: OTHER_JOBS }, (_, at) => ({ topic: 'other', id: `${at}` }))
   await until(() => ask('PUT', '/queue/groups', { topic: 'other', fair: true }).catch(() => false))
@@ -90,6 +94,7 @@ async function measure(kind, sources, nodes, sekali, warnings) {
   for (const all of [others.map(({ topic, id }) => ({ topic, event_id: id })), events])
     for (let at = 0; at < all.length; at += BATCH)
       await ask('POST', '/publish', all.slice(at, at + BATCH))
+  await sleep(1_000 * spread)
   // An ordered group loads its backlog only while a worker has one of its jobs.
   const { token } = await ask('POST', '/queue/consume', {
     topic: 'jobs.**',

@@ -1,7 +1,7 @@
 // Drops the messages whose events are forgotten, with their reasons, so that they are in no record
 // and no count. `decide` cannot read events; so a node reads them here, and proposes what to drop.
 //
-// Each group has rounds of its own, and the rounds that run take turns, batch by batch. A message is
+// Each group has rounds of its own, and the rounds that run take turns, with one read or drop each. A message is
 // dropped only if its own event was read as forgotten.
 
 import { SekaliError } from '../../../../client/errors.ts'
@@ -13,7 +13,7 @@ import type { Backlog } from './backlog.ts'
 import { type Moment, NewlyForgotten, NO_CHANGE, rangesIn } from './newly-forgotten.ts'
 import { PositionSet } from './position-set.ts'
 import type { QueueService } from './queue-service.ts'
-import { batchesOf, type Unchecked } from './unchecked.ts'
+import { type Step, stepsOf, type Unchecked } from './unchecked.ts'
 
 const PAUSE_MS = 500
 /**
@@ -23,12 +23,13 @@ const PAUSE_MS = 500
 export const REREADING = { share: 0.05, aheadMsMax: 120_000 }
 /** A request waits for the sweep of a group only if that has no more messages than this. */
 const SWEPT_AT_ONCE_MAX = 10_000
+const READ_AT_ONCE_MAX = 8_192
 
 const KEPT = Uint8Array.of(1)
 const kept: RenderEvent = () => KEPT
 
 type SweepNode = Pick<Node, 'backend' | 'monotonicMs'> & { turns: Pick<Node['turns'], 'run'> }
-/** Runs the work on one batch. */
+/** Runs one read or drop. */
 type Run = <Result>(work: () => Promise<Result>) => Promise<Result>
 
 interface Swept {
@@ -50,7 +51,7 @@ export class Sweep {
   /** By the monotonic clock: when the share of time will have paid for a group's rereading. */
   readonly #paidAtMs = new WeakMap<Group, number>()
   readonly #running = new Set<Group>()
-  readonly #batches = new OneAtATime()
+  readonly #work = new OneAtATime()
   #nextMs = 0
 
   constructor(node: SweepNode, service: QueueService, backlog: Backlog) {
@@ -81,7 +82,7 @@ export class Sweep {
   async #sweepInBackground(group: Group): Promise<void> {
     this.#running.add(group)
     try {
-      await this.#sweep(group, (work) => this.#batches.run(work))
+      await this.#sweep(group, (work) => this.#work.run(work))
     } finally {
       this.#running.delete(group)
     }
@@ -120,42 +121,55 @@ export class Sweep {
       positions: new PositionSet(ranges, [change.erasedPositions, before.held]),
       turn: turn > before.turn ? before.turn : Number.POSITIVE_INFINITY,
     }
-    const held = await this.#dropAmong(group, batchesOf(group, unchecked), run, erased.length > 0)
+    const held = await this.#dropAmong(group, stepsOf(group, unchecked), run, erased.length > 0)
     if (held !== null) this.#swept.set(group, { moment, upTo, turn, held })
   }
 
   /** Returns the forgotten messages that are left, or null if the group is gone. */
   async #dropAmong(
     group: Group,
-    batches: Iterator<number[], undefined>,
+    steps: Iterator<Step, undefined>,
     run: Run,
     isRereading: boolean,
   ): Promise<number[] | null> {
     const { turns, monotonicMs } = this.#node
     const left = new Set<number>()
     while (this.#service.machine.groupAt(group.number) === group) {
-      const { value: positions } = await turns.run(() => batches.next())
-      if (positions === undefined) return [...left].sort((one, other) => one - other)
-      if (positions.length === 0) continue
       const startMs = monotonicMs()
-      const forgotten = await run(() => this.#dropIfForgotten(group, positions))
+      const { value: step } = await turns.run(() => steps.next())
+      if (step === undefined) return [...left].sort((one, other) => one - other)
+      const positions = Float64Array.from(([] as number[]).concat(...step)).sort()
+      if (positions.length === 0) continue
+      const forgotten = await this.#forgottenAmong(positions, run)
       // With the wait for other groups, so that all of them together keep to the share.
-      const vainMs = (monotonicMs() - startMs) * (1 - forgotten.length / positions.length)
+      const vainMs = (monotonicMs() - startMs) * (1 - forgotten.size / positions.length)
       if (isRereading) this.#charge(group, vainMs)
-      // A worker may finish what it has. If it gives the message back, a later round drops it.
-      for (const position of forgotten)
-        if (group.messages.has(position) || group.deadLetters.get(position)) left.add(position)
+      for (const list of step) {
+        const some = list.filter((position) => forgotten.has(position))
+        if (some.length === 0) continue
+        for (const position of await run(() => this.#drop(group, some))) left.add(position)
+      }
     }
     return null
   }
 
-  /** Returns those that are forgotten. */
-  async #dropIfForgotten(group: Group, positions: readonly number[]): Promise<number[]> {
-    const found = await this.#node.backend.events.at(positions, kept)
-    const forgotten = positions.filter((_, place) => found[place]!.length === 0)
-    const free = forgotten.filter((position) => group.messages.get(position)?.state !== 'held')
-    if (free.length > 0) await this.#service.drop(group, free)
+  async #forgottenAmong(ascending: Float64Array, run: Run): Promise<Set<number>> {
+    const forgotten = new Set<number>()
+    for (let start = 0; start < ascending.length; start += READ_AT_ONCE_MAX) {
+      const some = Array.from(ascending.subarray(start, start + READ_AT_ONCE_MAX))
+      const found = await run(() => this.#node.backend.events.at(some, kept))
+      for (const [place, { length }] of found.entries())
+        if (length === 0) forgotten.add(some[place]!)
+    }
     return forgotten
+  }
+
+  /** Returns those that are left. A worker may finish what it has, and else a later round drops it. */
+  async #drop(group: Group, forgotten: readonly number[]): Promise<number[]> {
+    const { messages, deadLetters } = group
+    const free = forgotten.filter((position) => messages.get(position)?.state !== 'held')
+    if (free.length > 0) await this.#service.drop(group, free)
+    return forgotten.filter((position) => messages.has(position) || deadLetters.get(position))
   }
 
   #charge(group: Group, vainMs: number): void {

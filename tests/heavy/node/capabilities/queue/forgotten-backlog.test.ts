@@ -51,9 +51,10 @@ async function start() {
     },
     /** One second passes, and then the rounds that have begun run to their end. */
     async second() {
+      const progress = () => reads.mock.calls.length + node.sequencer.entries.length
       node.clock.advance(1_000)
-      for (let before = -1; before !== reads.mock.calls.length;) {
-        before = reads.mock.calls.length
+      for (let before = -1; before !== progress();) {
+        before = progress()
         await Promise.allSettled(reads.mock.results.map(({ value }) => value))
         for (const _ of numbers(20)) {
           await new Promise((resolve) => setImmediate(resolve))
@@ -103,19 +104,20 @@ test('a group waits neither for the round of another one, nor after it', async (
   await jobs.load('imports', eventsOf('imports', 100))
   await jobs.load('reports', eventsOf('reports', 100))
   await jobs.forget({ topic: 'exports' })
-  const importsByExports = new Map<number, number>()
   jobs.beforeReads(async () => {
-    if (importsByExports.size === 0) await jobs.forget({ topic: 'imports' })
-    importsByExports.set(jobs.dropped('exports'), jobs.dropped('imports'))
+    if (jobs.reads.mock.calls.length === 1) await jobs.forget({ topic: 'imports' })
     jobs.node.clock.advance(1_000)
+  })
+  let exportsBeforeImports = 0
+  jobs.node.backend.onMoved(() => {
+    if (jobs.dropped('imports') < 100) exportsBeforeImports = jobs.dropped('exports')
   })
 
   await jobs.second()
   await jobs.forget({ topic: 'reports' })
   await jobs.second()
 
-  const [exports] = [...importsByExports].find(([, imports]) => imports === 100)!
-  expect(exports).toBeLessThan(FORGOTTEN / 2)
+  expect(exportsBeforeImports).toBeLessThan(FORGOTTEN / 2)
   expect(['exports', 'reports'].map(jobs.dropped)).toEqual([FORGOTTEN, 100])
 })
 
