@@ -82,7 +82,7 @@ export class Sweep {
   async #sweepInBackground(group: Group): Promise<void> {
     this.#running.add(group)
     try {
-      await this.#sweep(group, (work) => this.#work.run(work))
+      await this.#sweep(group, (work) => this.#work.run(async () => this.#node.turns.run(work)))
     } finally {
       this.#running.delete(group)
     }

@@ -6,6 +6,7 @@ import { FORGET_IDS_MAX } from '../../../../../client/contract/api/retention.ts'
 import { REREADING } from '../../../../../node/capabilities/queue/local/sweep.ts'
 import { QueueMachine } from '../../../../../node/capabilities/queue/replicated/queue-machine.ts'
 import { SKIPPING_MS_MAX } from '../../../../../node/capabilities/queue/routes/routes.ts'
+import { nextTurn } from '../../../../../node/front/admission/turns.ts'
 import { startJobs } from '../../../../node/capabilities/queue/jobs.ts'
 import { volume } from '../../../../volume.ts'
 
@@ -30,9 +31,9 @@ async function start() {
     forget,
     reads,
     readCount: () => reads.mock.calls.reduce((sum, [positions]) => sum + positions.length, 0),
-    /** `first` runs before each read of events. */
+    /** `first` runs before each read of events. They are counted from here. */
     beforeReads: (first: () => unknown) =>
-      reads.mockImplementation(async (...asked) => {
+      reads.mockClear().mockImplementation(async (...asked) => {
         await first()
         return read(...asked)
       }),
@@ -57,7 +58,7 @@ async function start() {
         before = progress()
         await Promise.allSettled(reads.mock.results.map(({ value }) => value))
         for (const _ of numbers(20)) {
-          await new Promise((resolve) => setImmediate(resolve))
+          await nextTurn()
           await node.replica.settle()
         }
       }
@@ -108,8 +109,15 @@ test('a group waits neither for the round of another one, nor after it', async (
     if (jobs.reads.mock.calls.length === 1) await jobs.forget({ topic: 'imports' })
     jobs.node.clock.advance(1_000)
   })
+  const { backend } = jobs.node
+  const request = backend.request.bind(backend)
+  // Unlike the sequencer, a real log lets the event loop turn.
+  vi.spyOn(backend, 'request').mockImplementation(async (...asked) => {
+    await nextTurn()
+    return request(...asked)
+  })
   let exportsBeforeImports = 0
-  jobs.node.backend.onMoved(() => {
+  backend.onMoved(() => {
     if (jobs.dropped('imports') < 100) exportsBeforeImports = jobs.dropped('exports')
   })
 
@@ -118,7 +126,7 @@ test('a group waits neither for the round of another one, nor after it', async (
   await jobs.second()
 
   expect(exportsBeforeImports).toBeLessThan(FORGOTTEN / 2)
-  expect(['exports', 'reports'].map(jobs.dropped)).toEqual([FORGOTTEN, 100])
+  expect(['exports', 'imports', 'reports'].map(jobs.dropped)).toEqual([FORGOTTEN, 100, 100])
 })
 
 test('a backlog is read once, and then only where an erasure or a cut may have hit it', async () => {
