@@ -139,7 +139,7 @@ async function forget(kind, events, ask) {
   if (kind === 'topic') return ask('POST', '/forget', { topic: 'jobs.old.a' })
   if (kind === 'pattern') return ask('POST', '/forget', { topic: 'jobs.old.*' })
   if (kind === 'rule') {
-    const rule = { topic: 'jobs.old.a', max_age_sec: MAX_AGE_SEC_MIN }
+    const rule = { topic: 'jobs.old.a', max_age_sec: MAX_AGE_SEC_MIN, also_unfinished: true }
     await ask('PUT', '/retention', { rules: [rule] })
     return until(
       async () => (await ask('GET', '/events?topic=jobs.old.a&limit=1')).events.length === 0,
