@@ -31,6 +31,17 @@ class WatchedService extends QueueService {
     this.drops += 1
     return super.drop(...given)
   }
+
+  /** Between the read of a replay's events and its proposal, a rule may delete them. */
+  override async ask(op, guard) {
+    if (op.type === 'replay') await this.node.mayBeSlow()
+    return super.ask(op, guard)
+  }
+}
+
+async function mayBeSlow(process: Life, random: Stream, chance: number): Promise<void> {
+  if (!random.chance(chance)) return
+  await new Promise<void>((go) => process.after(random.exponential(300 * MS), 'a slow read', go))
 }
 
 /** Entries are applied between some reads of the schedule and the use of their results. */
@@ -38,10 +49,7 @@ function delayReads(events: EventReader, process: Life, random: Stream): void {
   const schedule = events.schedule.bind(events)
   events.schedule = async (query) => {
     const page = await schedule(query)
-    if (random.chance(0.05))
-      await new Promise<void>((go) =>
-        process.after(random.exponential(300 * MS), 'a slow read', go),
-      )
+    await mayBeSlow(process, random, 0.05)
     return page
   }
 }
@@ -58,6 +66,7 @@ export function openDesk({ running, process }: SimNode, world: World) {
     publishDeadlineMs: DEADLINE_MS,
     random: () => world.streams.jobs.float(),
     after: (ms, run) => process.after(ms * MS, 'a rate allows more', run),
+    mayBeSlow: () => mayBeSlow(process, world.streams.jobs, 0.5),
     onFound: messages.keep,
     onFault: (error) => world.fail(error),
   }

@@ -234,7 +234,9 @@ export class Jobs {
         return putGroup(desk, kind, { order: random.pick(['none', 'source', 'topic']) })
       if (random.chance(0.05)) return putGroup(desk, kind, { fair: random.chance(0.7) })
       const open = this.#someOf(model.open.keys())
-      const done = this.#someOf(model.done.keys())
+      // Under a rule, few of the finished jobs are still stored.
+      const stored = model.done.values().filter((job) => !job.isForgotten || random.chance(0.1))
+      const done = this.#someOf(stored.map(({ position }) => position))
       const replay = { name: random.pick(['fix', 'again']), hasNewResults: false }
       const rate = { count: random.between(1, 6), seconds: random.between(1, 2) }
       return random.pick([
