@@ -324,7 +324,12 @@ export class RetentionMachine implements Machine<RetentionOp, RetentionResult> {
   }
 
   /** `cuts` keeps the watermark of a removed rule until the node restarts, so no decision may read it. */
-  #checkKept({ events }: Kept): null | Refusal {
+  #checkKept({ events, erasures }: Kept): null | Refusal {
+    if (events.length > 0 && erasures !== this.#erasures.count)
+      return new Refusal(
+        'behind',
+        'an erasure has overtaken the request, which had no effect; try again',
+      )
     const all = [...this.#rules.values(), ...this.#parts.all]
     const positions = events.flatMap(([topic, own]) => {
       const cuts = all.filter(({ scope }) => scope.matches(topic)).map(({ cut }) => cut)
@@ -336,8 +341,12 @@ export class RetentionMachine implements Machine<RetentionOp, RetentionResult> {
     return new Refusal('invalid_request', 'the events at these positions were deleted', facts)
   }
 
+  get #erasures(): ErasureTotals {
+    return (this.#records.get(TOTALS_KEY) as ErasureTotals | undefined) ?? NO_ERASURES
+  }
+
   #erase(erasure: Erasure): null {
-    const before = (this.#records.get(TOTALS_KEY) as ErasureTotals | undefined) ?? NO_ERASURES
+    const before = this.#erasures
     this.#records.put(TOTALS_KEY, withLine(before, lineOf(before.count + 1, erasure)))
     this.#records.expunge()
     this.cuts.erase(erasure)

@@ -26,11 +26,23 @@ export interface KeptBytesQuery {
   readonly singles: readonly number[]
 }
 
+type Totals = Pick<ReturnType<typeof topicState>, 'bytes' | 'lastPosition'>
+
 interface IndexedTopic {
   readonly name: string
   /** Its whole index. Null if that is long. */
-  readonly totals: (readonly [firstPosition: number, bytes: number])[] | null
+  readonly totals: (readonly [firstPosition: number, upToEnd: Totals])[] | null
 }
+
+/** A topic whose watermark lies within a stored group: a rule has stopped before an unfinished job. */
+interface Divided {
+  readonly name: string
+  readonly from: number
+  /** Its last event in that group. */
+  readonly to: number
+}
+
+const NOTHING: Totals = { bytes: 0, lastPosition: 0 }
 
 export async function keptBytes(query: KeptBytesQuery): Promise<number> {
   const { store, index, scope, after, last } = query
@@ -42,10 +54,14 @@ export async function keptBytes(query: KeptBytesQuery): Promise<number> {
       query,
       topics.map(({ name }) => name),
     )
+    const divided: Divided[] = []
     for (const topic of topics) {
       const from = Math.min(last, watermarks.get(topic.name)!)
-      bytes += (await bytesUpTo(store, topic, last)) - (await bytesUpTo(store, topic, from))
+      const gone = await totalsUpTo(store, topic, from)
+      bytes += (await totalsUpTo(store, topic, last)).bytes - gone.bytes
+      if (gone.lastPosition > from) divided.push({ name: topic.name, from, to: gone.lastPosition })
     }
+    bytes += await bytesBehind(store, divided)
   }
   if (bytes <= (query.exactAbove ?? 0)) return bytes
   for (const erased of [index.eventsAfter(after, last), singlesOf(query)]) {
@@ -72,15 +88,30 @@ async function watermarksOf(
   return new Map(topics.map((name, i) => [name, Math.max(watermarkOf(name), erased[i] ?? 0)]))
 }
 
-async function bytesUpTo(
+/** The index counts whole groups of events, so this includes the rest of the group with the position. */
+async function totalsUpTo(
   store: SortedStore,
   { name, totals }: IndexedTopic,
   position: number,
-): Promise<number> {
-  if (totals !== null) return totals.findLast(([first]) => first <= position)?.[1] ?? 0
+): Promise<Totals> {
+  if (totals !== null) return totals.findLast(([first]) => first <= position)?.[1] ?? NOTHING
   const topic = Buffer.from(name)
   const found = await lastOf(store, { gte: topicKey(topic, 0), lte: topicKey(topic, position) })
-  return found === undefined ? 0 : topicState(found[1]).bytes
+  return found === undefined ? NOTHING : topicState(found[1])
+}
+
+async function bytesBehind(store: SortedStore, divided: readonly Divided[]): Promise<number> {
+  let bytes = 0
+  for (const [after, topics] of Map.groupBy(divided, ({ from }) => from)) {
+    const names = new Set(topics.map(({ name }) => name))
+    const span = { from: after + 1, to: Math.max(...topics.map(({ to }) => to)), descending: false }
+    for await (const group of new EventGroups(store).all(span)) {
+      const { cursor } = group
+      for (const _ of positionsIn(group, span))
+        if (names.has(cursor.text(cursor.topicAt, cursor.eventIdAt))) bytes += cursor.size
+    }
+  }
+  return bytes
 }
 
 /** A skip scan: the topic in which a read ends is left to seeks, and the next read begins behind it. */
@@ -92,7 +123,7 @@ async function* indexedTopics(store: SortedStore): AsyncGenerator<IndexedTopic[]
     for (const [key, value] of pairs) {
       const name = topicIn(key)
       if (topics.at(-1)?.name !== name) topics.push({ name, totals: [] })
-      topics.at(-1)!.totals!.push([topicPosition(key), topicState(value).bytes])
+      topics.at(-1)!.totals!.push([topicPosition(key), topicState(value)])
     }
     if (pairs.length < limit) return yield topics
     const { name } = topics.pop()!

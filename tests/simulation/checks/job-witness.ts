@@ -1,7 +1,6 @@
 // Follows the committed log, and tells the model of each consumer group (job-model.ts) what has happened.
 
 import {
-  type Match,
   QUEUE,
   type QueueOp,
   type Replay,
@@ -137,17 +136,9 @@ export class JobWitness implements Observer {
     }
   }
 
-  /** The watermarks of a removed rule are no longer among those that the check of a replay reads. */
   #checkReplay({ matches }: Replay, count: number): void {
-    const { rules } = this.#retention
-    const isCut = ([position]: Match): boolean => {
-      const topic = this.jobs.get(position)!.topic
-      return (
-        this.#cut.has(position) &&
-        rules.some((rule) => rule.scope.matches(topic) && position <= rule.cut)
-      )
-    }
-    if (count === matches.length && matches.some(isCut))
+    if (this.#records.format < SPARED_JOBS_LOG_FORMAT || count < matches.length) return
+    if (matches.some(([position]) => this.#cut.has(position)))
       broken('jobs', 'a replay succeeds for a job that a rule has deleted')
   }
 

@@ -32,9 +32,9 @@ class WatchedService extends QueueService {
     return super.drop(...given)
   }
 
-  /** Between the read of a replay's events and its proposal, a rule may delete them. */
+  /** Between the read of a replay's events and its proposal, they may be deleted. */
   override async ask(op, guard) {
-    if (op.type === 'replay') await this.node.mayBeSlow()
+    if (op.type === 'replay' && this.machine.isSparedByRules) await this.node.mayBeSlow()
     return super.ask(op, guard)
   }
 }

@@ -75,6 +75,7 @@ export class Steering {
     positions: readonly number[],
     replay: Replay['replay'],
   ): Promise<number> {
+    const { erasures } = this.#events
     const matches = await this.#own(group, positions)
     const fresh = positions.filter((at) => !this.#machine.hasReplayed(group, replay.name, at))
     const matched = new Set(matches.map(([position]) => position))
@@ -93,7 +94,7 @@ export class Steering {
       replay,
       nowMs: this.#nowMs(),
     }
-    return this.#ask(op, this.#machine.isSparedByRules ? [keptCheck(topics)] : [])
+    return this.#ask(op, this.#machine.isSparedByRules ? [keptCheck(topics, erasures)] : [])
   }
 
   /** Without positions, those that are retrying now. One that fails again meanwhile is not run twice. */

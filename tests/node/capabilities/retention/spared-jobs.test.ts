@@ -74,9 +74,11 @@ test('a batch is cut between its finished and its parked jobs, and the rest goes
   await publish(node, 'mails', '1', '2', '3', '4', '5')
   await finish(2)
   await changeRule(node, { topic: 'mails', max_age_sec: 60, max_id_age_sec: 60 })
+  const [{ kept_bytes }] = await rulesOf(node)
   await minutes(3)
   await purge(node)
   expect(await mails()).toEqual(['3', '4', '5'])
+  expect((await rulesOf(node))[0].spared_bytes).toBe((3 / 5) * kept_bytes)
   expect((await publish(node, 'mails', '2', '3')).body.results).toMatchObject([
     { outcome: 'accepted' },
     { outcome: 'duplicate' },

@@ -131,10 +131,11 @@ test('a replay is refused if a rule has deleted its job since the proposer read 
   const { trial, vote } = begin({ topic: '**', maxAgeSec: 60 })
   vote([consumer(1, 'mails', 4)], 10, 0)
 
-  expect(trial.ask({ type: 'kept', events: [['mails', [4, 9]]] })).toBeNull()
+  expect(trial.ask({ type: 'kept', erasures: 0, events: [['mails', [4, 9]]] })).toBeNull()
   expect(
     trial.ask({
       type: 'kept',
+      erasures: 0,
       events: [
         ['mails', [3, 9]],
         ['logs', [8, 11]],
@@ -144,4 +145,14 @@ test('a replay is refused if a rule has deleted its job since the proposer read 
     code: 'invalid_request',
     facts: { positions: [3, 8] },
   })
+})
+
+test('a replay that an erasure has overtaken must read its events again', () => {
+  const { trial } = begin({ topic: '**', maxAgeSec: 60 })
+  trial.ask({ type: 'erase', erasure: { topic: 'mails', from: 0, to: 5 } })
+
+  const check = (erasures: number) =>
+    trial.ask({ type: 'kept', erasures, events: [['mails', [9]]] })
+
+  expect([check(0).code, check(1)]).toEqual(['behind', null])
 })
