@@ -184,7 +184,7 @@ test('a store that is deleted there comes back without the expired ids', async (
 
 test('it shows no events while a watermark is too large for a report', async () => {
   const add_except = Array.from({ length: 20 }, (_, number) => `${'x'.repeat(200)}${number}`)
-  await changeRule(leader, { topic: '*', max_age_sec: 60, add_except })
+  await changeRule(leader, { topic: '*', max_age_sec: 60, add_except, also_unfinished: true })
   await pass([leader, other], 2 * MINUTE_MS)
   await exchangeReports()
 

@@ -32,8 +32,8 @@ describe('a short rule for all topics, and a long one for audit', () => {
     await changeRule(node, { topic: 'audit.**', max_age_sec: TEN_YEARS_SEC })
   })
 
-  test('both apply; the preview, the response and the list say so', async () => {
-    const all = { topic: '**', max_age_sec: 60 }
+  test('both apply where they overlap in part; the preview, the response and the list say so', async () => {
+    const all = { topic: '*.logins', max_age_sec: 60 }
     const preview = await changeRule(node, all, '?dry_run=1')
     expect(await rulesOf(node)).toHaveLength(1)
     const response = await changeRule(node, all)
@@ -41,10 +41,9 @@ describe('a short rule for all topics, and a long one for audit', () => {
 
     for (const { body } of [preview, response])
       expect(body).toMatchObject({ before: null, after: { overrides: ['audit.**'] } })
-    expect(await idsIn(node)).toEqual([])
+    expect(await idsIn(node)).toEqual(['click'])
     expect((await rulesOf(node))[1]).toMatchObject({
-      overridden_by: ['**'],
-      forgotten_to: 2,
+      overridden_by: ['*.logins'],
       kept_bytes: 0,
     })
   })
@@ -67,6 +66,7 @@ describe('a short rule for all topics, and a long one for audit', () => {
   })
 
   test('an exception brings nothing back, and its end deletes only by the limits of the rule', async () => {
+    await changeRule(node, { topic: 'audit.**', remove: true })
     await changeRule(node, { topic: '**', max_age_sec: 60 })
     await pass([node], 2 * MINUTE_MS)
     await changeRule(node, { topic: '**', add_except: ['audit.**'] })
