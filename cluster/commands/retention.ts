@@ -2,7 +2,11 @@
 // shows the rule before and after, what it would forget, and which other rules it overrides.
 
 import { SekaliError } from '../../client/errors.ts'
-import type { RuleChange, StandingRule } from '../../client/sdk/retention/retention-types.ts'
+import type {
+  ChangedRule,
+  RuleChange,
+  StandingRule,
+} from '../../client/sdk/retention/retention-types.ts'
 import { CommandError, runCommand, UsageError, type ValuesOf } from './common/args.ts'
 import { inEachShard, type ShardCall } from './common/one-call.ts'
 import {
@@ -24,12 +28,19 @@ async function main(values: ValuesOf<'retention'>): Promise<number> {
   const changes = hasTerms || remove || resume
   if (topic === undefined && (changes || yes)) throw new UsageError('say which topic')
   if (remove && (hasTerms || resume)) throw new UsageError('use either --remove or limits')
-  return inEachShard(values, async (call) => {
-    if (topic !== undefined && changes)
-      return change({ topic, ...(remove ? { remove } : terms) }, yes, call)
-    const rules = await call.sekali.retention.rules()
-    return show(topic, rules, call)
+  if (topic === undefined || !changes)
+    return inEachShard(values, async (call) =>
+      show(topic, await call.sekali.retention.rules(), call),
+    )
+  const wanted = { topic, ...(remove ? { remove } : terms) }
+  // If one shard refuses the change, no other may have made it.
+  const previews = new Map<number, ChangedRule>()
+  await inEachShard(values, async ({ sekali, shard }) => {
+    const [preview] = await sekali.retention.changeRule(wanted, { dryRun: true }).catch(explained)
+    previews.set(shard, preview!)
+    return 0
   })
+  return inEachShard(values, (call) => change(wanted, previews.get(call.shard)!, yes, call))
 }
 
 function termsOf(values: ValuesOf<'retention'>): Omit<RuleChange, 'topic'> {
@@ -50,10 +61,10 @@ function termsOf(values: ValuesOf<'retention'>): Omit<RuleChange, 'topic'> {
 
 async function change(
   wanted: RuleChange,
+  preview: ChangedRule,
   yes: boolean,
   { sekali, print }: ShardCall,
 ): Promise<number> {
-  const [preview] = await sekali.retention.changeRule(wanted, { dryRun: true }).catch(explained)
   const [changed] = !yes
     ? [preview]
     : await sekali.retention.changeRule(wanted, { dryRun: false }).catch(explained)
@@ -72,7 +83,7 @@ async function change(
         `on each node, that frees about ${sizeText(freed_bytes)} of disk; their ids keep about ${sizeText(id_bytes)} ${until}`,
       )
   }
-  if (preview!.after !== null) for (const line of jobLinesOf(preview!.after, yes)) print(line)
+  if (preview.after !== null) for (const line of jobLinesOf(preview.after, yes)) print(line)
   for (const warning of after === null ? [] : warningsOf(after)) print(warning)
   if (!yes) print('nothing was changed; add --yes to change the rule')
   return 0

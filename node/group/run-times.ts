@@ -88,23 +88,22 @@ function judgeAt(
 ): (topic: string, runAtMs: number) => string | null {
   const { dueToMs } = backend.events
   const wereSetBack = dueToMs > Math.max(nowMs, backend.majorityMs()) + SET_BACK_MS_MIN
-  const retention = backend.machine(RetentionMachine)
-  const rules = retention.rules.filter(
-    ({ maxAgeSec, paused }) => maxAgeSec !== undefined && !paused,
-  )
+  const rules = backend
+    .machine(RetentionMachine)
+    .rules.filter(({ maxAgeSec, paused }) => maxAgeSec !== undefined && !paused)
   rules.sort((one, other) => one.maxAgeSec! - other.maxAgeSec!)
   const strictest = new Map<string, (typeof rules)[number] | undefined>()
-  const strictestOf = (topic: string) => {
-    const own = rules.filter(({ scope }) => scope.matches(topic))
-    const isSpared =
-      own.length > 0 && retention.spared.some(({ pattern }) => pattern.matches(topic))
-    return own.find(({ alsoUnfinished }) => alsoUnfinished || !isSpared)
-  }
   return (topic, runAtMs) => {
     if (wereSetBack && runAtMs <= dueToMs)
       return `would run at once: the clocks were set back after all jobs up to ${new Date(dueToMs).toISOString()} had fallen due`
-    const rule = strictest.getOrInsertComputed(topic, strictestOf)
+    // Even a rule that spares this job would have to keep all later events of its topics until then.
+    if (!strictest.has(topic))
+      strictest.set(
+        topic,
+        rules.find(({ scope }) => scope.matches(topic)),
+      )
+    const rule = strictest.get(topic)
     if (rule === undefined || runAtMs < nowMs + 1_000 * rule.maxAgeSec!) return null
-    return `is too late: the retention rule for ${rule.topic} would delete the event after ${rule.maxAgeSec} seconds${rule.alsoUnfinished ? '' : ', unless the topic has a consumer group'}`
+    return `is too late: the retention rule for ${rule.topic} keeps events for only ${rule.maxAgeSec} seconds`
   }
 }

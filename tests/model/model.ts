@@ -436,12 +436,10 @@ export class Shard {
     return this.inState(pattern, 'waiting')
   }
 
-  /** By the strictest age rule that does not spare the jobs of the topic. */
+  /** By the strictest age rule. */
   daysKept(topic: string): number {
     const own = this.#inForce().filter(({ pattern, rule }) => covers(pattern, rule, { topic }))
-    const hasGroup = [...this.state.groups.keys()].some((pattern) => matches(pattern, topic))
-    const strict = own.filter(({ rule }) => rule.alsoUnfinished || !hasGroup)
-    return Math.min(...strict.map(({ rule }) => rule.days ?? Infinity))
+    return Math.min(...own.map(({ rule }) => rule.days ?? Infinity))
   }
 
   /** The least and the most that each figure of a group can be. */

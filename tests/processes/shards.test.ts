@@ -130,6 +130,15 @@ test('`forget` and `retention` reach every shard, and name each', async () => {
   expect(kept.stdout).toMatch(/^(shard 1 of 2: \w+: +mails\.\*\*: .*\n){2}$/)
 })
 
+test('a rule that one shard refuses is set in none', async () => {
+  const { all } = await startShards()
+  await run(all, 'retention mails.** --max-age 3650d --yes')
+
+  expect((await run(all, 'retention ** --max-age 30d --yes')).code).toBe(1)
+
+  expect((await run(all, 'retention')).stdout).not.toContain('30 days')
+})
+
 test('`forget` succeeds if one shard has a match, and fails if none has', async () => {
   const { one, all } = await startShards()
   await one.node.publish({ topic: 'mails.8', event_id: '1', payload: { to: 'ana' } })

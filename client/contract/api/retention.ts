@@ -108,12 +108,16 @@ const standingRuleSchema = z.object({
   except: z.array(z.string()).optional(),
   also_unfinished: z.boolean().optional(),
   waits_for: z
-    .array(z.object({ topic: z.string(), group: z.string() }))
+    .array(z.object({ topic: z.string(), group: z.string(), position }))
     .optional()
     .meta({
       description:
-        'The consumer groups in whose topics the rule keeps events beyond its limits, because of unfinished jobs or dead letters. At most 20, those with the oldest first.',
+        'The consumer groups in whose topics the rule keeps events beyond its limits, each with the position of its oldest unfinished job or dead letter. At most 20, those with the oldest first.',
     }),
+  due_to: position.optional().meta({
+    description:
+      'While the rule waits: up to this position, it has forgotten the topics of all other groups, and those without one.',
+  }),
   spared_bytes: z.int().nonnegative().optional().meta({
     description: 'With waits_for: the part of kept_bytes that is kept only for these groups.',
   }),

@@ -50,6 +50,7 @@ export function standingText(rule: StandingRule): string {
     limitsText(rule),
     kept_bytes !== undefined && `now ${sizeText(kept_bytes)}`,
     `forgotten up to position ${forgotten_to}`,
+    rule.due_to !== undefined && `and up to ${rule.due_to} where no group is waited for`,
     ids_forgotten_to !== undefined && `ids up to position ${ids_forgotten_to}`,
     overrides && `overrides ${overrides.join(' and ')}`,
     overridden_by && `overridden by ${overridden_by.join(' and ')}`,
@@ -61,7 +62,8 @@ export function standingText(rule: StandingRule): string {
 /** A line for each group that the rule waits for. */
 export function waitsOf({ waits_for = [], spared_bytes }: StandingRule, verb: string): string[] {
   const lines = waits_for.map(
-    ({ topic, group }) => `${verb} for the jobs of the group ${group} of ${topic}`,
+    ({ topic, group, position }) =>
+      `${verb} for the job at position ${position} of the group ${group} of ${topic}`,
   )
   if (lines.length === 0 || spared_bytes === undefined) return lines
   const remedy = 'run or discard those jobs, or remove a group that nobody needs (sekali queue)'

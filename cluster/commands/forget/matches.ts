@@ -1,7 +1,7 @@
 // Erases the events of one shard that pass filters. It searches as any reader does, so it needs the right
 // to read, and no value of a filter reaches the Raft log.
 //
-// Each page is erased before the next is read, from the newest event down. So the memory is bounded, a
+// Each page is erased before the next is read, from the newest event down. So a
 // publisher cannot keep the run going, and a run that has ended early is completed by repeating it.
 
 import type { StoredEvent } from '../../../client/contract/api/event.ts'
@@ -16,6 +16,7 @@ import { listenForStop } from '../common/signals.ts'
 import { lineOf } from '../search/line.ts'
 import { SearchProgress } from '../search/progress.ts'
 import { counted, topicLines } from './lines.ts'
+import { nearlyHas } from './near-misses.ts'
 import type { Matches } from './request.ts'
 import { topicsBelow } from './topic.ts'
 import { hasWholeValues } from './whole-values.ts'
@@ -31,6 +32,8 @@ class Tally {
   readonly examples: StoredEvent[] = []
   /** Matches of the search that lack the whole values. */
   spared = 0
+  /** Of the matches of a preview, which a second search finds again. */
+  readonly positions = new Set<number>()
 
   add(events: readonly StoredEvent[]): void {
     this.events += events.length
@@ -58,7 +61,32 @@ export async function forgetMatches(
     process.exit(INTERRUPTED)
   }
   for (const line of [...linesOf(tally, request.topic, isConfirmed), ...below]) call.print(line)
+  const near = await countNearMisses(call.sekali, request, tally.positions)
+  if (near > 0) {
+    call.print(
+      `not included: ${counted(near, 'event')} with the value in another case, in a list or deeper in the payload. Find them with \`search --contains\`, and erase them with a filter of their own`,
+    )
+  }
   return tally.events > 0
+}
+
+async function countNearMisses(
+  sekali: Sekali,
+  { topic, filters, fieldValues }: Matches,
+  matched: ReadonlySet<number>,
+): Promise<number> {
+  const contains = fieldValues.map(([, value]) => value).filter((value) => value !== '')
+  if (contains.length === 0) return 0
+  const { where: _where, q: _q, ...others } = filters
+  const query = { ...others, topic, contains, pageSize: FORGET_IDS_MAX }
+  let count = 0
+  for await (const { events } of sekali.eventsPages({ ...query, consistency: 'linearizable' })) {
+    for (const { position, payload } of events) {
+      const { json } = payload as unknown as PayloadText
+      if (!matched.has(position) && nearlyHas(json, fieldValues)) count += 1
+    }
+  }
+  return count
 }
 
 /** False if a signal has come. It takes effect between two pages, so that the count is true. */
@@ -79,6 +107,7 @@ async function walk(
       const meant = events.filter(isMeant)
       if (isConfirmed && meant.length > 0) await erase(sekali, meant)
       tally.add(meant)
+      if (!isConfirmed) for (const { position } of events) tally.positions.add(position)
       tally.spared += events.length - meant.length
       if (next !== null) progress.reached(next, tally.events)
     }

@@ -8,6 +8,7 @@ import { LEVELS } from '../../../client/contract/logs/log-record.mjs'
 import { parseQuery, type Query, termsOf } from '../../../client/contract/query/query.mjs'
 import { UsageError, type ValuesOf } from '../common/args.ts'
 import { filtersOf } from '../common/filters.ts'
+import { type FieldValue, fieldValuesOf } from './near-misses.ts'
 import { type WholeValues, wholeValuesOf } from './whole-values.ts'
 
 type Filters = ReturnType<typeof filtersOf>
@@ -19,6 +20,7 @@ export interface Matches {
   readonly filters: Filters
   /** What a match must have besides. Null if the nodes' verdict is enough. */
   readonly wholeValues: WholeValues | null
+  readonly fieldValues: readonly FieldValue[]
 }
 
 export type Request =
@@ -55,7 +57,8 @@ function matchesOf(topic: string | undefined, filters: Filters, isLoose: boolean
   }
   if (!hasValue && topic === undefined) throw new UsageError("say which topic, or '**' for all")
   const wholeValues = isLoose ? null : wholeValuesOf(contains, query)
-  return { type: 'matches', topic: topic ?? '**', filters, wholeValues }
+  const fieldValues = fieldValuesOf(where, query)
+  return { type: 'matches', topic: topic ?? '**', filters, wholeValues, fieldValues }
 }
 
 /** That is what a variable of the shell leaves if it is not set. */

@@ -77,8 +77,8 @@ export const retention: Capability & Replicated = {
           '1 for each consumer group whose jobs keep a rule from deleting what exceeds its limits.',
           () =>
             machine.rules.flatMap(({ topic: rule, waiting }) =>
-              (machine.named(waiting) ?? []).map((group) => ({
-                labels: { rule, ...group },
+              (machine.named(waiting) ?? []).map(({ topic, group }) => ({
+                labels: { rule, topic, group },
                 value: 1,
               })),
             ),

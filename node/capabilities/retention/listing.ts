@@ -49,6 +49,7 @@ export class Listing {
         overrides: topicsOf(all.filter((other) => overrides(rule, other))),
         overridden_by: topicsOf(all.filter((other) => overrides(other, rule))),
         paused: rule.paused,
+        due_to: rule.waiting?.to,
         waits_for: this.#machine.named(rule.waiting),
       })
     }
@@ -62,9 +63,10 @@ export class Listing {
     for (const [place, rule] of shown.entries()) {
       const scope = scopeOf(rules[place]!)
       rule.kept_bytes = await survey.keptBytes(scope, rule.forgotten_to)
-      const dueTo = this.#machine.ruleFor(rule.topic)?.waiting?.to
-      if (rule.waits_for !== undefined && dueTo !== undefined)
-        rule.spared_bytes = Math.max(0, rule.kept_bytes - (await survey.keptBytes(scope, dueTo)))
+      if (rule.waits_for !== undefined) {
+        const notDue = await survey.keptBytes(scope, rule.due_to!)
+        rule.spared_bytes = Math.max(0, rule.kept_bytes - notDue)
+      }
       rule.purged_to = events.purgedTo(scope.text)
     }
     return shown

@@ -135,9 +135,11 @@ export class RetentionMachine implements Machine<RetentionOp, RetentionResult> {
   named(waiting: Waiting | null | undefined): ShownRule['waits_for'] {
     if (!waiting) return undefined
     const byNumber = new Map(this.consumers.map((consumer) => [consumer.number, consumer]))
-    const present = waiting.groups.flatMap((number) => byNumber.get(number) ?? [])
-    if (present.length === 0) return undefined
-    return present.map(({ pattern, name }) => ({ topic: pattern.text, group: name }))
+    const present = waiting.groups.flatMap(([number, position]) => {
+      const consumer = byNumber.get(number)
+      return consumer ? [{ topic: consumer.pattern.text, group: consumer.name, position }] : []
+    })
+    return present.length === 0 ? undefined : present
   }
 
   /** True if the standing votes would change something, because groups have gone on or there are fewer voters. */
@@ -222,7 +224,7 @@ export class RetentionMachine implements Machine<RetentionOp, RetentionResult> {
   #set(given: readonly Terms[]): null | Refusal {
     const rules = given.map((rule) => this.withStandingTerms(rule))
     const topics = new Set(rules.map(({ topic }) => topic))
-    const refusal = this.#voidLimitIn(rules) ?? this.#makeRoom(rules)
+    const refusal = this.voidLimitIn(rules) ?? this.#makeRoom(rules)
     if (refusal !== null) return refusal
     for (const rule of this.rules) if (!topics.has(rule.topic)) this.#remove(rule)
     for (const rule of rules) if (!this.#isInForce(rule)) this.#start(rule)
@@ -239,14 +241,14 @@ export class RetentionMachine implements Machine<RetentionOp, RetentionResult> {
       return new Refusal('invalid_request', detail, { field: 'topic' })
     }
     const others = this.rules.filter((rule) => rule !== before)
-    const refusal = after && (this.#voidLimitIn([...others, after]) ?? this.#makeRoom([after]))
+    const refusal = after && (this.voidLimitIn([...others, after]) ?? this.#makeRoom([after]))
     if (refusal) return refusal
     if (after === null) before && this.#remove(before)
     else if (before?.paused || !this.#isInForce(after)) this.#start(after)
     return before && { ...termsOf(before), ...(before.paused && { paused: true }) }
   }
 
-  #voidLimitIn(after: readonly Terms[]): Refusal | null {
+  voidLimitIn(after: readonly Terms[]): Refusal | null {
     return this.sparesJobs ? voidLimitRefusal(this.rules, after) : null
   }
 

@@ -15,7 +15,6 @@ import { positionsWithPinned } from './pinned-ids.ts'
 import { RetentionMachine } from './retention-machine.ts'
 import { type IdToErase, positionsToErase } from './rights.ts'
 import { changed, faultOf, termsOf } from './rules.ts'
-import { voidLimitRefusal } from './void-limits.ts'
 
 /** Log entries contain this name. Do not change it, or nodes cannot read their old entries. */
 const RETENTION = 'retention'
@@ -78,7 +77,7 @@ export class RetentionService extends RecordsService<RetentionOp, RetentionMachi
 
   /** For a preview. `after`: all rules after the change. */
   refuseVoidLimit(after: readonly Terms[]): void {
-    const refusal = voidLimitRefusal(this.machine.rules, after)
+    const refusal = this.machine.voidLimitIn(after)
     if (refusal !== null) throw new SekaliError(refusal.code, refusal.detail, refusal.facts)
   }
 

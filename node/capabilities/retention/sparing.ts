@@ -20,8 +20,8 @@ export interface Due {
 }
 
 export interface Waiting extends Due {
-  /** The numbers of the groups that keep the rule from `to`. */
-  readonly groups: readonly number[]
+  /** The groups that keep the rule from `to`, each with the position of the job that does. */
+  readonly groups: readonly (readonly [group: number, position: number])[]
 }
 
 /** The group has no unfinished job up to `finishedTo`, and no dead letter up to `aliveTo`. */
@@ -87,7 +87,9 @@ export function planOf(rule: ScopedRule & { cut: number }, due: Due, holds: read
     left.push(hold.pattern)
   }
   addPart(rule.scope.pattern, due.to)
-  const groups = holding.slice(0, WAITS_NAMED_MAX).map(({ group }) => group)
+  const jobOf = ({ finishedTo, aliveTo }: Hold): number =>
+    1 + (aliveTo < due.agedTo ? finishedTo : Math.min(finishedTo, aliveTo))
+  const groups = holding.slice(0, WAITS_NAMED_MAX).map((hold) => [hold.group, jobOf(hold)] as const)
   return { whole, parts, waiting: { ...due, agedTo: Math.max(due.agedTo, whole.cut), groups } }
 }
 

@@ -55,9 +55,10 @@ function refusalOf(
 ): Refusal {
   const { lax, name } = pairs[0]!
   const fault = `the ${LIMITS[name].word} of ${amountOf(lax, name)} for ${lax.topic} would have no effect, because the rule for ${strict.topic} has ${amountOf(strict, name)}, and all rules that match a topic apply`
+  const exception = `An exception lifts all limits of the rule for ${strict.topic}, so give ${lax.topic} those that should stay. To make one`
   const remedy = lax.scope.pattern.covers(strict.scope.pattern)
     ? 'Both are for the same topics, so keep only one of them'
-    : `${isChanged ? 'Make an exception' : 'Make an exception first'}: ${commandOf(strict, pairs, isChanged)}`
+    : `${exception}, run this ${isChanged ? 'instead' : 'and then repeat your change'}: ${commandOf(strict, pairs, isChanged)}`
   return new Refusal('invalid_request', `${fault}. ${remedy}`, { field: 'except' })
 }
 

@@ -67,8 +67,8 @@ async function changeRule(
     [pattern, ...(options.length > 0 ? options : ['--resume']), '--yes'],
     rules.includes(null),
   )
-  for (const [place, rule] of rules.entries())
-    if (rule) shards[place]!.state.rules.set(pattern, rule)
+  if (rules.includes(null)) return
+  for (const [place, rule] of rules.entries()) shards[place]!.state.rules.set(pattern, rule!)
 }
 
 /** False if one of the changes is refused in some of their orders, and not in others. */

@@ -112,7 +112,10 @@ test.each([
   expect([preview.code, preview.lines[0]]).toEqual([0, 'this would forget 2 events'])
   expect([erasure.code, erasure.lines[0]]).toEqual([0, 'forgot 2 events'])
   expect(erasure.lines.join()).not.toContain('ana')
-  expect(erasure.lines.join().includes('not included: 3 events')).toBe(value === 'ana@x')
+  for (const { lines } of [preview, erasure])
+    expect(lines.at(-1)).toContain(
+      `not included: ${value === 'ana@x' ? '3 events' : '1 event'} with`,
+    )
   expect(await mailsIn(topic)).toEqual(others)
   expect((await forget(...words, '--yes')).code).toBe(1)
 })

@@ -133,12 +133,12 @@ test('a group that a rule waits for is named, and its removal frees the events w
   const payload = { text: 'x'.repeat(400_000) }
   for (const event_id of ['1', '2', '3', '4'])
     await client.publish(JSON.stringify({ topic: 'mails', event_id, payload }))
-  const wait = 'for the jobs of the group default of mails'
+  const wait = 'of the group default of mails'
   expect(await sekali('retention', 'mails', '--max-size', '1.1MB', '--yes')).toContain(wait)
   for (const id of cluster.ids) fill(id, RESERVE_BYTES - MIB)
   for (const id of cluster.ids) await until(`${id} notices`, () => isLow(id))
 
-  await until('the rule waits', async () => (await sekali('retention')).includes(`waits ${wait}`))
+  await until('the rule waits', async () => (await sekali('retention')).includes(wait))
   expect(await statusOf('1')).toBe(200)
   await sekali('queue', 'remove', 'mails', '--yes')
 

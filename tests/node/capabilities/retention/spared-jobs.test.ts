@@ -92,12 +92,12 @@ test('a batch is cut between its finished and its parked jobs, and the rest goes
   expect(await node.machine.maintenance.scrub()).toBe(true)
 })
 
-test('a scheduled job stays although the group has passed it, and may be due after the age limit', async () => {
-  await changeRule(node, { topic: 'mails', max_age_sec: 60 })
+test('a scheduled job stays although the group has passed it, but no new one may be due after the age limit', async () => {
   const later = { topic: 'mails', event_id: 'later', delay_sec: HOUR_SEC }
-  expect((await node.publish(later)).body.detail).toContain('unless the topic has a consumer group')
   await setUp()
-  expect((await node.publish(later)).status).toBe(200)
+  await node.publish(later)
+  await changeRule(node, { topic: 'mails', max_age_sec: 60 })
+  expect((await node.publish({ ...later, event_id: 'new' })).body.detail).toContain('too late')
   await publish(node, 'mails', 'now')
   await finish(1)
 
@@ -117,8 +117,9 @@ test('a size limit spares a dead letter and takes no more of other topics; an ag
 
   await minutes(3)
   expect(await idsIn(node)).toEqual(['dead', '3', '4'])
-  const [{ waits_for, spared_bytes, kept_bytes }] = await rulesOf(node)
-  expect(waits_for).toEqual([{ topic: 'mails', group: 'default' }])
+  const [{ waits_for, spared_bytes, kept_bytes, forgotten_to, due_to }] = await rulesOf(node)
+  expect([forgotten_to, due_to]).toEqual([0, 3])
+  expect(waits_for).toEqual([{ topic: 'mails', group: 'default', position: 1 }])
   expect([Math.floor(spared_bytes / 1e5), Math.floor(kept_bytes / 1e5)]).toEqual([9, 17])
 
   await minutes(10)
@@ -137,7 +138,9 @@ test('a rule names the group that it waits for, writes nothing meanwhile, and go
 
   await minutes(3)
   expect(node.machine.appliedIndex).toBe(appliedIndex)
-  expect((await rulesOf(node))[0].waits_for).toEqual([{ topic: 'mails', group: 'default' }])
+  expect((await rulesOf(node))[0].waits_for).toEqual([
+    { topic: 'mails', group: 'default', position: 1 },
+  ])
   expect((await node.request('/metrics')).text).toContain(waiting)
 
   await node.request('/queue/groups?topic=mails', { method: 'DELETE' })
@@ -187,7 +190,7 @@ test('a preview counts the dead letters, and leaves out what is spared', async (
   const sparing = await preview()
   const ruthless = await preview({ also_unfinished: true })
 
-  expect(sparing.waits_for).toEqual([{ topic: 'mails', group: 'default' }])
+  expect(sparing.waits_for).toEqual([{ topic: 'mails', group: 'default', position: 3 }])
   expect(sparing.would_forget).toMatchObject({ events: 3, dead: 1, more: false })
   expect(Object.keys(sparing.would_forget)).not.toContain('scheduled')
   expect(Object.keys(sparing.would_forget)).not.toContain('unfinished')

@@ -22,7 +22,7 @@ test('the longer rule is refused if it comes second, with the exception that it 
   change(SHORT)
 
   expect(change(LONG)).toBe(
-    "the age limit of 3650d for audit.** would have no effect, because the rule for ** has 30d, and all rules that match a topic apply. Make an exception first: sekali retention '**' --except 'audit.**' --yes",
+    "the age limit of 3650d for audit.** would have no effect, because the rule for ** has 30d, and all rules that match a topic apply. An exception lifts all limits of the rule for **, so give audit.** those that should stay. To make one, run this and then repeat your change: sekali retention '**' --except 'audit.**' --yes",
   )
   expect(change({ topic: '**', addExcept: ['audit.**'] })).toBeUndefined()
   expect(change(LONG)).toBeUndefined()
