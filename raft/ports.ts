@@ -57,6 +57,12 @@ export interface LogStorage {
    * of the first remaining entry.
    */
   removeBefore(index: Index): Promise<Index>
+  /**
+   * Deletes the entries up to `index`, so that no file has their data, and keeps all later ones.
+   * Deletes none if the last checkpoint does not cover them. Returns the index of the first
+   * remaining entry. If it fails, the process must end.
+   */
+  eraseThrough(index: Index): Promise<Index>
   bytesSinceCheckpoint(): number
   close(): Promise<void>
 }

@@ -7,7 +7,7 @@
 //
 // A rescue has no leader. If its log is compacted, it is `halted` by damage that an apply meets.
 
-import type { Entry, Glance, Index } from './core/types.ts'
+import type { Checkpoint, Entry, Glance, Index } from './core/types.ts'
 import { namesOf } from './core/voters.ts'
 import { LastCopyError, StateDamagedError } from './ports.ts'
 import type { ReplicaOptions } from './replica-options.ts'
@@ -48,6 +48,8 @@ export class Rebuild {
   #state: State
   /** Checkpoints up to here describe files that were given up, so they free no log. */
   #replayedTo = -1
+  /** The checkpoints since the state was replayed, until the log has one of them. */
+  #sinceReplay: WeakSet<Checkpoint> | null = null
 
   constructor(options: ReplicaOptions<unknown>, replica: Rebuilt, lacksState: boolean) {
     this.#options = options
@@ -67,6 +69,25 @@ export class Rebuild {
   /** While the state may be built from the log, the next checkpoint will do. */
   allowsRemovingBefore(index: Index): boolean {
     return !this.isUnderWay && index > this.#replayedTo + 1
+  }
+
+  /** Whether the log's checkpoint describes an intact state, so that a start needs no entry before it. */
+  get backing(): 'backed' | 'needsCheckpoint' | 'damaged' {
+    if (this.#state.name !== 'whole') return 'damaged'
+    return this.#sinceReplay === null ? 'backed' : 'needsCheckpoint'
+  }
+
+  /** The state comes from the first entry on, so the log's checkpoint is of other files. */
+  replays(): void {
+    this.#sinceReplay = new WeakSet()
+  }
+
+  checkpointTaken(checkpoint: Checkpoint): void {
+    this.#sinceReplay?.add(checkpoint)
+  }
+
+  checkpointRecorded(checkpoint: Checkpoint): void {
+    if (this.#sinceReplay?.has(checkpoint)) this.#sinceReplay = null
   }
 
   /** A read has met damage. In a rescue, only that read fails. */
@@ -128,6 +149,7 @@ export class Rebuild {
   }
 
   snapshotRestored(): void {
+    this.#sinceReplay = null
     if (this.isUnderWay) this.#state = { name: 'whole' }
   }
 
@@ -164,6 +186,7 @@ export class Rebuild {
       next = entries.at(-1)!.index + 1
     }
     this.#replayedTo = applied
+    this.replays()
     this.#replica.stateReplayed()
     this.#state = { name: 'whole' }
   }

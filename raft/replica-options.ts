@@ -32,6 +32,8 @@ export interface ReplicaOptions<Result> {
   readonly isRescue?: boolean
   /** While this is true, the node is as if partitioned (rule 14). */
   readonly hasWithdrawn?: () => boolean
+  /** While this is true, the state may be wrong or of another history, so its log is not erased. */
+  readonly isStateDisputed?: () => boolean
   /** At a start, before a store that is older than the checkpoint gives way to a snapshot. */
   readonly onStoreOutdated?: () => Promise<void>
   /** A rescue goes on without the entries after `last` that the store had applied. */

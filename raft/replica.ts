@@ -116,10 +116,14 @@ export class Replica<Result> {
       stateMachine: options.stateMachine,
       inApplyOrder: (work) => this.#applying.inOrder(work),
       applied: () => this.#applied,
-      taken: (checkpoint) => this.#input({ type: 'CheckpointTaken', checkpoint }),
+      taken: (checkpoint) => {
+        this.#rebuild.checkpointTaken(checkpoint)
+        this.#input({ type: 'CheckpointTaken', checkpoint })
+      },
       lastBeforeStart: loaded.checkpoint?.index ?? 0,
     })
     if (found.checkpoint === null) this.#checkpoints.stateReplayed()
+    if (found.checkpoint === null) this.#rebuild.replays()
   }
 
   /** Call tick() regularly while join() runs, because tick() reports an error if the disk hangs. */
@@ -287,6 +291,24 @@ export class Replica<Result> {
     if (!this.#stopped && !this.rebuilding) await this.#checkpoints.take()
   }
 
+  /** For entries that are applied. */
+  readLog(from: Index, to: Index, bytesMax: number): Promise<readonly Entry[] | 'compacted'> {
+    return this.#options.log.read(from, to, bytesMax)
+  }
+
+  /** Takes the entries up to `index` out of all files of the log (raft/README.md, "Erasing the log"). */
+  async eraseLogThrough(index: Index): Promise<'erased' | 'needsCheckpoint' | 'refused'> {
+    const { log, isRescue, isStateDisputed } = this.#options
+    const { backing } = this.#rebuild
+    const mayBeLastCopy = backing === 'damaged' || this.divergedFrom !== null || isStateDisputed?.()
+    if (this.#stopped || isRescue || mayBeLastCopy || index > this.#applied) return 'refused'
+    if (backing === 'needsCheckpoint' && index >= this.glance().firstIndex) return backing
+    const erased = this.#shortenLog(log.eraseThrough(index))
+    this.#fatalIfRejected(erased)
+    await erased
+    return this.glance().firstIndex > index ? 'erased' : 'needsCheckpoint'
+  }
+
   async stop(): Promise<void> {
     if (this.#stopped) return
     this.#stopped = true
@@ -355,7 +377,7 @@ export class Replica<Result> {
     if (this.#stopped) return
     if (task.identity !== null) this.#announce(task.identity)
     for (const message of task.thenSend) this.#options.transport.send(message)
-    if (task.checkpoint !== null) this.#recorded(task.checkpoint.index)
+    if (task.checkpoint !== null) this.#recorded(task.checkpoint)
     this.#input({ type: 'AppendDone', seq: task.seq })
   }
 
@@ -366,9 +388,10 @@ export class Replica<Result> {
     this.#options.transport.announce(store, clusterNameOf(identity))
   }
 
-  #recorded(index: Index): void {
+  #recorded(checkpoint: Checkpoint): void {
     const { stateMachine } = this.#options
-    this.#mendIfRejected(this.#applying.inOrder(() => stateMachine.recorded(index)))
+    this.#rebuild.checkpointRecorded(checkpoint)
+    this.#mendIfRejected(this.#applying.inOrder(() => stateMachine.recorded(checkpoint.index)))
   }
 
   #apply(task: ApplyTask): void {
@@ -449,9 +472,14 @@ export class Replica<Result> {
 
   async #removeBefore(index: Index): Promise<void> {
     if (!this.#rebuild.allowsRemovingBefore(index)) return
-    const removed = this.#options.log.removeBefore(index)
-    this.#removing = removed.catch(() => undefined)
-    this.#input({ type: 'LogTrimmed', first: await removed })
+    await this.#shortenLog(this.#options.log.removeBefore(index))
+  }
+
+  #shortenLog(removal: Promise<Index>): Promise<void> {
+    const told = removal.then((first) => this.#input({ type: 'LogTrimmed', first }))
+    const before = this.#removing
+    this.#removing = told.catch(() => undefined).then(() => before)
+    return told
   }
 
   #maybeCheckpoint(): void {

@@ -7,6 +7,7 @@ import { watchDirectory } from '../background/data-directory.ts'
 import { type DiskReserve, watchDiskSpace } from '../background/disk-space.ts'
 import type { JobReport } from '../background/job-health.ts'
 import { jobsOf } from '../background/jobs.ts'
+import { LogErasing } from '../background/log-erasing.ts'
 import { Load } from '../background/pace.ts'
 import { Scheduler } from '../background/scheduler.ts'
 import { openScrubMark } from '../background/scrub-mark.ts'
@@ -69,7 +70,8 @@ export async function openBackground(
   const checkpoint = () => replica.checkpoint()
   const lastPosition = (): number => machine.stats().lastPosition
   const options = { ...shared, checkpoint, disk: disk.reserve, pendingBytes, lastPosition }
-  const jobs = [upkeep, ...jobsOf(options)]
+  const logErasing = new LogErasing({ ...options, replica })
+  const jobs = [upkeep, ...jobsOf(options), logErasing]
   const scheduler = new Scheduler(jobs, { load, lastPosition, monotonicMs, after: afterRealTime })
   defer(() => scheduler.stop())
   backend.throttle.ownPressure = () => scheduler.pressure

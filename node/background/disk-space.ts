@@ -9,6 +9,14 @@ const CHECK_EVERY_MS = 1_000
 /** What one step of packing, with its compaction, may need. */
 export const PACKING_STEP_BYTES = 64 * 1024 * 1024
 
+/** Packs take room before their compaction gives more back, and so does the compaction. */
+const WORK_BYTES = 256 * 1024 * 1024
+
+/** The disk is nearly full, so background work frees space at once, whatever that costs. */
+export function isTight(disk: Pick<DiskReserve, 'bytes' | 'freeBytes' | 'isLow'>): boolean {
+  return disk.isLow || disk.freeBytes < disk.bytes + WORK_BYTES
+}
+
 export function defaultReserve(sizeBytes: number): number {
   return Math.min(Math.max(GIB, sizeBytes / 20), sizeBytes / 4)
 }

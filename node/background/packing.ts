@@ -1,7 +1,7 @@
 // Indexes and packs cold blocks (machine/cold/), off the write path.
 
 import type { Maintenance } from '../machine/maintenance.ts'
-import { type DiskReserve, PACKING_STEP_BYTES } from './disk-space.ts'
+import { type DiskReserve, isTight, PACKING_STEP_BYTES } from './disk-space.ts'
 import { type Job, type Offer, STALLED_AFTER_MS } from './job.ts'
 import { JobHealth, type JobSurroundings } from './job-health.ts'
 import type { Load } from './pace.ts'
@@ -14,8 +14,6 @@ const DUE_WITHIN_MS = 15_000
 const BURST = { eventsPerMs: 1, eventsMax: 1_000_000 }
 /** Even for one block, a compaction rewrites megabytes. */
 const SMALL_COMPACTION_EVERY_MS = 300_000
-/** Packs take room before their compaction gives more back, and so does the compaction. */
-const WORK_BYTES = 256 * 1024 * 1024
 /** Reading so much takes a node close to its bound of memory, and leaves none for packing. */
 const PENDING_BYTES_MAX = 16 * 1024 * 1024
 
@@ -92,8 +90,7 @@ export class Packing implements Job {
   }
 
   get #isTight(): boolean {
-    const { isLow, freeBytes, bytes } = this.#options.disk
-    return isLow || freeBytes < bytes + WORK_BYTES
+    return isTight(this.#options.disk)
   }
 
   get #mayGrow(): boolean {

@@ -1,17 +1,40 @@
-// Lets a node delete the content of forgotten events, again and again, slowly while clients publish.
+// Lets a node delete the content of forgotten events from its store, in rounds, slowly while clients publish.
+//
+// A round compacts megabytes even for one event. So the pause after it grows with what it has written.
 
-import type { Maintenance } from '../machine/maintenance.ts'
+import type { Maintenance, PurgeNeed } from '../machine/maintenance.ts'
+import { type DiskReserve, isTight } from './disk-space.ts'
 import { type Job, type Offer, STALLED_AFTER_MS } from './job.ts'
 import { JobHealth, type JobSurroundings } from './job-health.ts'
 
+const MB = 1_000_000
+const MINUTE_MS = 60_000
 const LOOK_EVERY_MS = 10_000
+/** So much a round may write without a longer pause. */
+const FREE_BYTES = 2 * MB
+/** Half of the time in which the manual promises that the content is gone. The rest is left for the round. */
+const PACES: Record<PurgeNeed, { readonly bytesPerMinute: number; readonly msMax: number }> = {
+  much: { bytesPerMinute: Number.POSITIVE_INFINITY, msMax: 0 },
+  erased: { bytesPerMinute: 16 * MB, msMax: 2.5 * MINUTE_MS },
+  little: { bytesPerMinute: MB, msMax: 30 * MINUTE_MS },
+}
 /** Each time, all records are written again. */
-const EXPUNGE_EVERY_MS = 600_000
+const EXPUNGE_EVERY_MS = 30 * MINUTE_MS
 const RECORDED_SOON_MS = 200
 
 export interface PurgingOptions extends JobSurroundings {
-  readonly machine: Pick<Maintenance, 'purge' | 'purgeBacklog' | 'expungeImages'>
+  readonly machine: Pick<
+    Maintenance,
+    'purge' | 'purgeBacklog' | 'purgeNeed' | 'purgedBytes' | 'expungeImages' | 'hasNewCuts'
+  >
   readonly checkpoint: () => Promise<void>
+  readonly disk: Pick<DiskReserve, 'bytes' | 'freeBytes' | 'isLow'>
+}
+
+interface Round {
+  readonly startMs: number
+  /** `purgedBytes` of the machine at its start. */
+  readonly bytesBefore: number
 }
 
 export class Purging implements Job {
@@ -19,6 +42,8 @@ export class Purging implements Job {
   readonly #options: PurgingOptions
   #startMs = 0
   #expungedMs: number
+  #round: Round | null = null
+  #last = { startMs: Number.NEGATIVE_INFINITY, bytes: 0 }
   #isBehind = false
   /** In the present round. */
   #wasBehind = false
@@ -29,7 +54,6 @@ export class Purging implements Job {
     this.health = new JobHealth('purge', STALLED_AFTER_MS, options)
   }
 
-  /** Forgotten content is due at once. */
   offer(): Offer {
     const [startMs, backlog] = [this.#startMs, this.#options.machine.purgeBacklog()]
     return { startMs, deadlineMs: startMs, backlog, isUrgent: this.#isBehind }
@@ -37,8 +61,13 @@ export class Purging implements Job {
 
   async step(): Promise<void> {
     const { machine, checkpoint, monotonicMs } = this.#options
-    const isDue = monotonicMs() - this.#expungedMs >= EXPUNGE_EVERY_MS
-    if (isDue && machine.expungeImages()) this.#expungedMs = monotonicMs()
+    this.#round ??= this.#beginIfDue()
+    const round = this.#round
+    if (round === null) {
+      this.health.advanced()
+      this.#startMs = monotonicMs() + LOOK_EVERY_MS
+      return
+    }
     const step = await machine.purge()
     if (step === 'checkpoint') {
       await checkpoint()
@@ -49,7 +78,27 @@ export class Purging implements Job {
     const hasEnded = step === 'rest' || step === 'done'
     this.#isBehind = step === 'behind' || (step === 'rest' && this.#wasBehind)
     this.#wasBehind = !hasEnded && (this.#wasBehind || this.#isBehind)
-    // A round compacts megabytes even for one erasure, so new ones gather first.
-    if (hasEnded && !this.#isBehind) this.#startMs = monotonicMs() + LOOK_EVERY_MS
+    if (!hasEnded) return
+    this.#last = { startMs: round.startMs, bytes: machine.purgedBytes - round.bytesBefore }
+    this.#round = null
+    if (!this.#isBehind) this.#startMs = monotonicMs() + LOOK_EVERY_MS
   }
+
+  #beginIfDue(): Round | null {
+    const { machine, disk, monotonicMs } = this.#options
+    const nowMs = monotonicMs()
+    const need = this.#isBehind || isTight(disk) ? 'much' : machine.purgeNeed()
+    if (nowMs < this.#last.startMs + pauseMs(this.#last.bytes, need)) return null
+    // After its checkpoint, a cluster that stays quiet has no other one that could replace the images.
+    const mayBeLast = need !== 'much' && machine.hasNewCuts
+    const expunges = mayBeLast || nowMs - this.#expungedMs >= EXPUNGE_EVERY_MS
+    if (expunges && machine.expungeImages()) this.#expungedMs = nowMs
+    return { startMs: nowMs, bytesBefore: machine.purgedBytes }
+  }
+}
+
+/** From the start of a round that has written so much, to that of the next. */
+function pauseMs(bytes: number, need: PurgeNeed): number {
+  const { bytesPerMinute, msMax } = PACES[need]
+  return Math.min(msMax, (Math.max(0, bytes - FREE_BYTES) / bytesPerMinute) * MINUTE_MS)
 }

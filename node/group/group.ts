@@ -83,6 +83,7 @@ export async function openGroup(options: GroupOptions): Promise<Group> {
     maySendSnapshot: (peer, index) =>
       !dispute.isContested() && witnesses.allowSnapshot(peer, index),
     hasWithdrawn: () => dispute.hasWithdrawn,
+    isStateDisputed: () => dispute.isContested() || dispute.divergedFrom !== null,
     clientsWait: () => backend?.clientsWait ?? true,
     beforeTurn: () => {
       options.beforeTurn?.()

@@ -120,6 +120,7 @@ function databaseOf(
     async compact({ gte = ALL_KEYS.gte, lte = ALL_KEYS.lte }: KeyRange) {
       // An open iterator would keep the old tables on the disk beside the new ones.
       await Promise.all(iterators)
+      const before = verifier.writtenBytes
       await verifier.aroundCompaction({ gte, lte }, async () => {
         await flush()
         await level.compactRange(gte, lte)
@@ -127,6 +128,7 @@ function databaseOf(
         await Promise.all(iterators)
         await flush()
       })
+      return verifier.writtenBytes - before
     },
   }
 }

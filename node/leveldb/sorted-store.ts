@@ -58,8 +58,8 @@ export interface Database {
   readonly store: SortedStore
   readonly makeDurable: MakeDurable
   readonly verifier?: Verifier
-  /** Frees the room of values that were replaced or deleted. */
-  readonly compact?: (range: KeyRange) => Promise<void>
+  /** Frees the room of values that were replaced or deleted. Returns the bytes of the tables that were written meanwhile. */
+  readonly compact?: (range: KeyRange) => Promise<number>
   /** Puts new, empty files in the place of damaged ones. `store` then uses the new files. */
   readonly replaceFiles?: (old: 'keep' | 'discard') => Promise<void>
   /** Deletes all kept files but the newest. Call it only while the store is complete and durable. */

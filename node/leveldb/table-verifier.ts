@@ -22,6 +22,8 @@ const TURN_MS = 5
 const YOUNG = { ms: 30_000, bytesPerMs: MIB / 2_000, burstBytes: 16 * MIB }
 
 export class TableVerifier implements Verifier {
+  /** Of all tables that LevelDB has written since it opened. */
+  writtenBytes = 0
   readonly #live: LiveTables
   readonly #lost: LostKeys
   readonly #onDamage: (error: DamagedTableError) => void
@@ -38,7 +40,10 @@ export class TableVerifier implements Verifier {
     this.#onDamage = onDamage
     this.#lost = new LostKeys(directory)
     this.#live = new LiveTables(directory, {
-      written: (table) => this.#intactMs.set(table, performance.now()),
+      written: (table) => {
+        this.writtenBytes += table.facts.bytes
+        this.#intactMs.set(table, performance.now())
+      },
       replaced: (table) => this.#retire(table),
     })
   }

@@ -66,6 +66,8 @@ export class EventJournal {
   dueToMs = 0
   /** Counts the calls of goTo(). */
   jumps = 0
+  /** The size of all events that this process has accepted. */
+  acceptedBytes = 0
 
   constructor(database: Database, storeFormat: number, options: JournalOptions = {}) {
     const { sweptKeys, compact, zstd = ZSTD_IN_PLACE } = options
@@ -161,6 +163,7 @@ export class EventJournal {
   advance(decision: Decision, mark: Mark): void {
     this.#firstTopics.add(decision.newTopics)
     this.#writer.advance(decision, mark)
+    this.acceptedBytes += decision.groupBytes
     for (const position of decision.originals)
       this.#originals[this.#originalsMet++ % ORIGINALS_REMEMBERED] = position
     this.erasures.append(this.cuts)

@@ -1,9 +1,14 @@
 // The work on stored events that each node does by itself, beside the log: purge, sweep, scrub,
 // columns and packing. None of it changes a result of apply. node/background/ decides when a step runs.
 
-import type { Index } from '../../raft/core/types.ts'
+import type { Entry, Index } from '../../raft/core/types.ts'
 import { isOfFilter } from '../leveldb/key-kinds.ts'
-import { prepareCompaction, type SortedStore } from '../leveldb/sorted-store.ts'
+import {
+  batchesOf,
+  type KeyRange,
+  prepareCompaction,
+  type SortedStore,
+} from '../leveldb/sorted-store.ts'
 import { DamagedValueError } from '../leveldb/store-errors.ts'
 import type { ColdWork } from './cold/cold-blocks.ts'
 import { Scope } from './erasures/scope.ts'
@@ -16,8 +21,10 @@ import {
 } from './formats/log-format.ts'
 import type { Totals } from './formats/totals.ts'
 import { IMAGE_KEYS } from './images.ts'
-import type { PurgeStep } from './purge/purge.ts'
+import { lastWithForgotten } from './purge/log-search.ts'
+import { COMPACT_AFTER_BYTES as PURGE_AFTER_BYTES, type PurgeStep } from './purge/purge.ts'
 import type { Packing } from './queries/types.ts'
+import type { AddressedOp } from './records/contract.ts'
 import type { ReplicatedRecords } from './records/replicated-records.ts'
 import type { StateOptions } from './state-options.ts'
 
@@ -26,6 +33,14 @@ const ALL_TOPICS = new Scope('**')
 const COMPACT_AFTER_BYTES = 128 * 1024 * 1024
 /** Large writes arrive packed. The few plain values between them are left to LevelDB's own compactions. */
 const FREED_SHARE_MIN = 1 / 16
+
+/**
+ * How soon the next round of the purge is worth its compactions.
+ * - much: it frees enough space or memory.
+ * - erased: the content of an erasure is still in the store.
+ * - little: rules have forgotten little or nothing.
+ */
+export type PurgeNeed = 'much' | 'erased' | 'little'
 
 /** What the state machine lends to its maintenance. The functions are those of ReplicatedState. */
 export interface Maintained extends Pick<StateOptions, 'compact' | 'verifier' | 'purgeStepEvents'> {
@@ -43,12 +58,16 @@ export interface Maintained extends Pick<StateOptions, 'compact' | 'verifier' | 
 }
 
 export class Maintenance {
+  /** What the compactions of the purge have written. */
+  purgedBytes = 0
   readonly #state: Maintained
   readonly #scrubber: Scrubber
   /** `dueAt`: the images are compacted once the log has a checkpoint from there on. */
   #images: { expunges: number; dueAt: Index | null } = { expunges: 0, dueAt: 0 }
   /** Under steady erasures the purge is never done, so the images also get a turn after each compaction. */
   #isTurnOfImages = false
+  /** At the end of the last round of the purge: what it has covered, and `acceptedBytes` of the journal. */
+  #round = { index: 0, acceptedBytes: 0 }
 
   constructor(state: Maintained) {
     this.#state = state
@@ -190,6 +209,61 @@ export class Maintenance {
     return journal.purge.backlog(records.cuts)
   }
 
+  purgeNeed(): PurgeNeed {
+    const { journal, records } = this.#state
+    const { purge, acceptedBytes } = journal
+    // A size limit forgets as much as is published, however large the events are.
+    const hasGrown = acceptedBytes - this.#round.acceptedBytes >= PURGE_AFTER_BYTES
+    const isMuch = purge.hasMuchToFree(records.cuts) || purge.hasManyErasures(records.cuts)
+    if (isMuch || (hasGrown && this.hasNewCuts)) return 'much'
+    return this.#hasErasedContent ? 'erased' : 'little'
+  }
+
+  /** Something was forgotten since the last round of the purge began. */
+  get hasNewCuts(): boolean {
+    return this.#state.journal.purge.isBetweenRounds(this.#state.records.cuts)
+  }
+
+  get #hasErasedContent(): boolean {
+    const { journal, records, hasForgotten } = this.#state
+    const { dueAt, expunges } = this.#images
+    const hasOldImages = dueAt !== null || expunges !== records.store.expunges
+    return journal.purge.hasErasures(records.cuts) || (hasOldImages && hasForgotten())
+  }
+
+  /** No file of the store has what was erased up to this log entry. */
+  get cleanIndex(): Index {
+    return this.#hasErasedContent ? this.#round.index : this.#state.appliedIndex()
+  }
+
+  /** As of the log entry `index`. */
+  get forgotten(): { readonly index: Index; readonly isAny: boolean; readonly erasures: number } {
+    const { journal, records, hasForgotten, appliedIndex } = this.#state
+    const erasures = journal.erasures.count + records.cuts.singles
+    return { index: appliedIndex(), isAny: hasForgotten(), erasures }
+  }
+
+  /**
+   * The index of the last of these applied entries that has forgotten content, or 0. `isForErasure`: an op that
+   * may quote an event, and does not name it, counts as well.
+   */
+  lastWithForgotten(entries: readonly Entry[], isForErasure: boolean): Promise<Index> {
+    const { store, journal, records, change } = this.#state
+    const quotedBy = (op: AddressedOp): readonly number[] | true => {
+      const quoted = records.quotes(op)
+      return quoted === 'unnamed' ? isForErasure || [] : quoted
+    }
+    const searched = { store, cuts: records.cuts, erasures: journal.erasures.index, quotedBy }
+    return change((last) => lastWithForgotten(entries, { ...searched, last }))
+  }
+
+  /** Reads the images of the records, which compares their checksums. */
+  verifyImages(): Promise<void> {
+    return this.#state.read(async () => {
+      for await (const _ of batchesOf(this.#state.store, IMAGE_KEYS));
+    })
+  }
+
   async #compactPacked(): Promise<void> {
     const { store, journal, read, change, compact } = this.#state
     const { compactedTo, to, storedBytes, uncompactedBytes } = journal.packs.progress
@@ -204,7 +278,7 @@ export class Maintenance {
 
   /** Takes the content out of some forgotten events. Call it until it returns `done`. */
   async purge(): Promise<PurgeStep> {
-    const { journal, records, read, change, compact, ...state } = this.#state
+    const { journal, records, change, ...state } = this.#state
     const { purge } = journal
     if (this.#isTurnOfImages) {
       // A compaction of the images that fails has had its turn, and does not hold up the events.
@@ -228,12 +302,17 @@ export class Maintenance {
       return this.#purgeImages()
     }
     if (step !== 'compact') return step
-    for (const range of await change(() => purge.toCompact()))
-      await read(async () => compact?.(range))
+    for (const range of await change(() => purge.toCompact())) await this.#compactPurged(range)
     await change(() => purge.compacted(records.cuts))
     this.#planImages()
     this.#isTurnOfImages = true
     return 'more'
+  }
+
+  async #compactPurged(range: KeyRange): Promise<void> {
+    const { read, compact } = this.#state
+    const bytes = await read(async () => compact?.(range))
+    this.purgedBytes += bytes ?? 0
   }
 
   #planImages(): void {
@@ -247,12 +326,14 @@ export class Maintenance {
    * checkpoint after an expunge() replaces them all. A start compacts them, too: a crash may have come between.
    */
   async #purgeImages(): Promise<PurgeStep> {
-    const { recordedIndex, hasForgotten, read, compact } = this.#state
+    const { journal, recordedIndex, hasForgotten } = this.#state
     const { dueAt } = this.#images
-    if (dueAt === null || !hasForgotten()) return 'done'
-    if (recordedIndex() < dueAt) return 'checkpoint'
-    await read(async () => compact?.(IMAGE_KEYS))
-    this.#images.dueAt = null
+    if (dueAt !== null && hasForgotten()) {
+      if (recordedIndex() < dueAt) return 'checkpoint'
+      await this.#compactPurged(IMAGE_KEYS)
+      this.#images.dueAt = null
+    }
+    this.#round = { index: journal.purge.purgedIndex, acceptedBytes: journal.acceptedBytes }
     return 'done'
   }
 
@@ -288,6 +369,7 @@ export class Maintenance {
 
   storeWasEmptied(): void {
     this.#scrubber.restart()
+    this.#round.index = 0
   }
 
   snapshotWasRestored(index: Index): void {

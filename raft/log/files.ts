@@ -29,6 +29,7 @@ export interface FileSystem {
   mkdir(path: string, options: { recursive: true; mode: number }): Promise<string | undefined>
   unlink(path: string): Promise<void>
   truncate(path: string, bytes: number): Promise<void>
+  rename(from: string, to: string): Promise<void>
 }
 
 /** What may write small records faster (quick-writes.ts). */
@@ -53,6 +54,7 @@ export const filesOf = (platform: NodeJS.Platform, quick?: QuickFiles): FileSyst
   mkdir: (path, options) => fs.mkdir(path, options),
   unlink: (path) => fs.unlink(path),
   truncate: (path, bytes) => fs.truncate(path, bytes),
+  rename: (from, to) => fs.rename(from, to),
 })
 
 export const realFiles = filesOf(process.platform)

@@ -14,6 +14,7 @@ import { foundingIdentity, identityFor } from '../core/voters.ts'
 import type { LoadedLog, LogStorage, LogWrite } from '../ports.ts'
 import { checkWrite } from './check-write.ts'
 import { EntryIndex } from './entry-index.ts'
+import { ERASING_FILE, eraseInSegment } from './erase.ts'
 import { ForeignDirectoryError } from './errors.ts'
 import { type LogFile, makeDirectory, syncDirectory, writeAll } from './files.ts'
 import { readAll, readRun } from './read-run.ts'
@@ -65,6 +66,11 @@ export class LogOnDisk implements LogStorage {
   #replacedBySnapshot: SegmentName[] = []
 
   #busy = false
+  /** The last append, and the change of segments that an erasure has put behind it. */
+  #appending: Promise<void> = Promise.resolve()
+  #closing: Promise<void> | null = null
+  /** Removals and erasures run one at a time, beside the appends. */
+  #removing: Promise<unknown> = Promise.resolve()
   #refusal: Error | null = null
 
   constructor(options: LogOnDiskOptions) {
@@ -92,7 +98,8 @@ export class LogOnDisk implements LogStorage {
   }
 
   append(given: LogWrite): Promise<void> {
-    return this.#alone(async () => {
+    this.#appending = this.#alone(async () => {
+      if (this.#closing !== null) await this.#closing
       const active = this.#active
       if (active === null) throw new Error('append() was called before load()')
       const { hardState, commit } = this.#stateAfter(given)
@@ -108,6 +115,7 @@ export class LogOnDisk implements LogStorage {
       }
       this.#prepareNext().startFillingTo(2 * this.#active!.end)
     })
+    return this.#appending
   }
 
   async read(from: Index, to: Index, bytesMax: number): Promise<readonly Entry[] | 'compacted'> {
@@ -124,17 +132,17 @@ export class LogOnDisk implements LogStorage {
     }
   }
 
-  async removeBefore(index: Index): Promise<Index> {
-    if (this.#refusal) throw this.#refusal
-    const removed = this.#replacedBySnapshot.splice(0).concat(this.#forgetUnneeded(index))
-    if (removed.length > 0) {
-      try {
-        await this.#remove(removed)
-      } catch (error) {
-        throw this.#refuseAll(error)
-      }
-    }
-    return this.#entries.beforeFirst.index + 1
+  removeBefore(index: Index): Promise<Index> {
+    return this.#shorten(() => this.#remove(this.#forgetUnneeded(index)))
+  }
+
+  eraseThrough(index: Index): Promise<Index> {
+    return this.#shorten(async () => {
+      if (index > (this.#state.checkpoint?.index ?? 0)) return
+      const isActive = this.#anchorOf(index)?.run.segment === this.#active!.name.number
+      if (isActive) await this.#closeActive()
+      await this.#erase(index)
+    })
   }
 
   bytesSinceCheckpoint(): number {
@@ -144,6 +152,7 @@ export class LogOnDisk implements LogStorage {
   async close(): Promise<void> {
     if (this.#busy) throw new Error('close() was called during load() or append()')
     this.#refusal ??= new Error('the log is closed')
+    await this.#removing
     await this.#spare?.close()
     await this.#active?.file.close()
     this.#spare = null
@@ -161,6 +170,52 @@ export class LogOnDisk implements LogStorage {
     } finally {
       this.#busy = false
     }
+  }
+
+  #shorten(work: () => Promise<void>): Promise<Index> {
+    const shortened = this.#removing.then(async () => {
+      if (this.#refusal) throw this.#refusal
+      try {
+        await this.#remove(this.#replacedBySnapshot.splice(0))
+        await work()
+      } catch (error) {
+        throw this.#refuseAll(error)
+      }
+      return this.#entries.beforeFirst.index + 1
+    })
+    this.#removing = shortened.catch(() => undefined)
+    return shortened
+  }
+
+  #anchorOf(index: Index): ReturnType<EntryIndex['anchorFor']> {
+    return index > this.#entries.beforeFirst.index ? this.#entries.anchorFor(index) : null
+  }
+
+  async #closeActive(): Promise<void> {
+    const active = this.#active
+    await this.#prepareNext().fill()
+    this.#closing = this.#appending.then(async () => {
+      if (this.#refusal) throw this.#refusal
+      if (this.#active === active) await this.#beginSegment(NOTHING)
+    })
+    await this.#closing
+    this.#closing = null
+  }
+
+  async #erase(index: Index): Promise<void> {
+    // A snapshot may have replaced the log meanwhile.
+    const anchor = this.#anchorOf(index)
+    if (anchor === null) return
+    const place = this.#closedSegments.findIndex(({ name }) => name.number === anchor.run.segment)
+    const older = this.#closedSegments.splice(0, place).map(({ name }) => name)
+    // First in memory, so that no read returns a blank entry.
+    this.#entries.forgetThrough(index)
+    this.#replacements += 1
+    const last = this.#entries.beforeFirst
+    const segment = { ...this.#closedSegments[0]!, entryBefore: last }
+    this.#closedSegments[0] = segment
+    await eraseInSegment(this.#options, segment, { last, anchorOffset: anchor.offset })
+    await this.#remove(older)
   }
 
   #refuseAll(error: unknown): Error {
@@ -201,6 +256,8 @@ export class LogOnDisk implements LogStorage {
     this.#newestName = found.newestName
 
     await this.#remove(found.unfinished)
+    if ((await files.readdir(directory)).includes(ERASING_FILE))
+      await this.#remove([{ name: ERASING_FILE }])
     // Without this, each start would leave a preallocated segment, and a crash loop fill the disk.
     await files.truncate(join(directory, found.tail.name.name), found.tail.end)
     const { number, entryBefore, entries } = found.writeAgain
@@ -342,7 +399,7 @@ export class LogOnDisk implements LogStorage {
     return removed
   }
 
-  async #remove(names: readonly SegmentName[]): Promise<void> {
+  async #remove(names: readonly Pick<SegmentName, 'name'>[]): Promise<void> {
     const { files, directory, fsync } = this.#options
     for (const { name } of names) await files.unlink(join(directory, name))
     if (names.length > 0 && fsync) await syncDirectory(files, directory)

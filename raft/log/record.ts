@@ -280,6 +280,35 @@ export function decodeEntry(bytes: Buffer, offset: number, header: RecordHeader)
   return { index, term, type, proposal, data }
 }
 
+interface RecordAt {
+  readonly bytes: Buffer
+  readonly offset: number
+  readonly header: RecordHeader
+}
+
+/** Changes a head in place: its segment follows `entryBefore`, and no other segment. */
+export function makeOldest(record: RecordAt, nameCrc: number, entryBefore: EntryId): void {
+  const body = bodyOf(record.bytes, record.offset, record.header)
+  // No predecessor is shorter than null, and JSON may end with spaces.
+  const text = JSON.stringify({ ...JSON.parse(body.toString()), predecessor: null })
+  body.fill(' ').write(text)
+  seal(record, nameCrc, entryBefore)
+}
+
+/** Changes an entry in place. As a copy of the entry before the log, every release skips it. */
+export function blankEntry(record: RecordAt, nameCrc: number, entryBefore: EntryId): void {
+  bodyOf(record.bytes, record.offset, record.header).fill(0)
+  seal(record, nameCrc, entryBefore)
+}
+
+function seal({ bytes, offset, header }: RecordAt, nameCrc: number, id: EntryId): void {
+  writeInteger(bytes, offset + 8, id.index)
+  writeInteger(bytes, offset + 16, id.term)
+  bytes.writeUInt32LE(crc32(bodyOf(bytes, offset, header)), offset + 32)
+  const checksum = crc32(bytes.subarray(offset, offset + HEADER_CRC_OFFSET), nameCrc)
+  bytes.writeUInt32LE(checksum, offset + HEADER_CRC_OFFSET)
+}
+
 export function writeBytesMax({ hardState, identity, checkpoint, entries }: LogWrite): number {
   let bytes = 0
   if (hardState) bytes += RECORD_BYTES_MIN + jsonBytes(hardState.vote)

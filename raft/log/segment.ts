@@ -123,6 +123,12 @@ export class SpareSegment {
       this.#filling ??= this.#fill()
   }
 
+  /** With small writes, so that appends go on. take() reports a failure. */
+  async fill(): Promise<void> {
+    this.startFillingTo(this.#options.segmentBytes)
+    await this.#filling
+  }
+
   async take(): Promise<LogFile> {
     this.#isAwaited = true
     // It holds no data yet, and the disk may have room again.

@@ -276,6 +276,34 @@ export function logContract(
       expect(await log.removeBefore(5)).toBeLessThanOrEqual(31)
     })
 
+    test('an erasure takes exactly the entries up to its index, and none beyond the checkpoint', async () => {
+      let log = world.open()
+      await log.load()
+      for (let first = 1; first <= 91; first += 10)
+        await log.append({ ...NOTHING, entries: entries(first, first + 9, 1, 400) })
+      await log.append({ ...NOTHING, checkpoint: checkpointAt(60, 1) })
+      expect(await log.eraseThrough(61)).toBe(1)
+      await log.append({ ...NOTHING, checkpoint: checkpointAt(100, 1) })
+
+      for (const index of [1, 33, 34, 40, 99]) {
+        expect(await log.eraseThrough(index)).toBe(index + 1)
+        expect(await log.eraseThrough(1)).toBe(index + 1)
+        expect(await all(log, index, 100)).toBe('compacted')
+        expect(await all(log, index + 1, 100)).toEqual(entries(index + 1, 100, 1, 400))
+        await log.close()
+        log = world.open()
+        expect((await log.load()).base).toEqual({ index, term: 1 })
+        expect(await all(log, index + 1, 100)).toEqual(entries(index + 1, 100, 1, 400))
+      }
+      expect(await log.eraseThrough(100)).toBe(101)
+      await log.append({ ...NOTHING, entries: entries(101, 102, 2) })
+      await log.close()
+      expect(await world.open().load()).toMatchObject({
+        base: { index: 100, term: 1 },
+        entries: entries(101, 102, 2),
+      })
+    })
+
     test('bytes since the checkpoint grow with writes, fall with a checkpoint, survive a restart', async () => {
       const log = world.open()
       await log.load()

@@ -13,7 +13,7 @@ import { QueueService } from './local/queue-service.ts'
 import { Stalls } from './local/stalls.ts'
 import { Sweep } from './local/sweep.ts'
 import { QUEUE_BYTES_MAX } from './replicated/limits.ts'
-import { formatOf, namesPositions } from './replicated/ops.ts'
+import { formatOf, namesPositions, quotes } from './replicated/ops.ts'
 import { QueueMachine } from './replicated/queue-machine.ts'
 import { groupRoutes } from './routes/group-routes.ts'
 import { queueMetrics } from './routes/metrics.ts'
@@ -29,6 +29,7 @@ export const queue: Capability & Replicated = {
     bytesMax: QUEUE_BYTES_MAX,
     formatOf,
     namesPositions,
+    quotes,
   },
   tags: {
     queue:

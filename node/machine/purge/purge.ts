@@ -32,7 +32,7 @@ import { PurgeProgress } from './purge-progress.ts'
  * disk, or unpurged erasures in memory.
  */
 const BEHIND = { events: 200_000, bytes: 256 * 1024 * 1024, erasures: 10_000 }
-const COMPACT_AFTER_BYTES = 64 * 1024 * 1024
+export const COMPACT_AFTER_BYTES = 64 * 1024 * 1024
 
 /**
  * - done: nothing is left to purge.
@@ -129,11 +129,33 @@ export class Purge {
 
   /** The positions by which it is behind the watermarks of rules. As their mean, it falls with work on any of them. */
   backlog(cuts: Cuts): number {
-    const lags = [
+    const lags = this.#lags(cuts)
+    return Math.ceil(lags.reduce((sum, lag) => sum + Math.max(0, lag) / lags.length, 0))
+  }
+
+  /** An estimate of whether rules have forgotten enough for a compaction. */
+  hasMuchToFree(cuts: Cuts): boolean {
+    const events = this.#lags(cuts).reduce((most, lag) => Math.max(most, lag), 0)
+    const { logicalBytes, to } = this.#packs.progress
+    const eventBytes = Math.max(this.#bytesPerPosition, logicalBytes / Math.max(1, to))
+    return events > BEHIND.events || events * eventBytes >= COMPACT_AFTER_BYTES
+  }
+
+  #lags(cuts: Cuts): number[] {
+    return [
       ...[...cuts.all()].map(([scope, to]) => to - this.placeOf(scope)),
       ...[...cuts.ids.all()].map(([scope, to]) => to - (this.#progress.ids.get(scope) ?? 0)),
     ]
-    return Math.ceil(lags.reduce((sum, lag) => sum + Math.max(0, lag) / lags.length, 0))
+  }
+
+  /** Erased content may still be in a table. */
+  hasErasures(cuts: Cuts): boolean {
+    return cuts.unpurged.size > 0 || cuts.singleAfter(this.#progress.single).length > 0
+  }
+
+  /** So many erasures wait that they would fill the memory. */
+  hasManyErasures(cuts: Cuts): boolean {
+    return cuts.unpurged.size > BEHIND.erasures
   }
 
   /** The number of the last erasure that is purged. */
@@ -162,6 +184,7 @@ export class Purge {
   async begin(position: number, erasures: number): Promise<void> {
     this.#deletion = new Deletion(this.#store, this.#onDeletedIds)
     this.#plannedVersion = -1
+    this.purgedIndex = this.#plannedIndex = 0
     this.#tasks = []
     this.#progress = await PurgeProgress.read(this.#store)
     this.#bytes = this.#progress.uncompacted.length > 0 ? 0 : null
@@ -225,7 +248,7 @@ export class Purge {
   }
 
   #isBehind(task: Task, cuts: Cuts): boolean {
-    if (cuts.unpurged.size > BEHIND.erasures) return true
+    if (this.hasManyErasures(cuts)) return true
     if (task.type !== 'span') return false
     const newest = (task.fate === 'deleted' ? cuts.ids : cuts).upToFor(task.scope)
     const events = Math.max(newest, task.to) - task.from

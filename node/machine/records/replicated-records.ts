@@ -26,6 +26,8 @@ export interface Tenant {
   readonly formatOf?: (op: never) => number
   /** True if the proposer has derived the op from the positions in its own store (basis.ts). */
   readonly namesPositions?: (op: never) => boolean
+  /** The positions of the events of which the op may have content, or 'unnamed' if only the records knew them. */
+  readonly quotes?: (op: never) => readonly number[] | 'unnamed'
 }
 
 /** The keys are names such as `locks`. The log contains these names, so they must never change. */
@@ -119,6 +121,10 @@ export class ReplicatedRecords {
 
   namesPositions([name, op]: AddressedOp): boolean {
     return this.#tenants[name]?.namesPositions?.(op as never) ?? false
+  }
+
+  quotes([name, op]: AddressedOp): readonly number[] | 'unnamed' {
+    return this.#tenants[name]?.quotes?.(op as never) ?? []
   }
 
   machine<Kind extends object>(kind: new (...parts: never) => Kind): Kind {

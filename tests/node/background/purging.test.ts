@@ -1,15 +1,22 @@
 // The purge leaves most of the time to clients, unless it is behind.
 
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { Purging } from '../../../node/background/purging.ts'
 import type { PurgeStep } from '../../../node/machine/purge/purge.ts'
 import { Clock } from './clock.ts'
 
 const STEP_MS = 100
 
-const purgingOf = ({ monotonicMs }: Clock, machine, logged = []) =>
+const MB = 1_000_000
+const ROOMY = { bytes: 1_000 * MB, freeBytes: 9_000 * MB, isLow: false }
+
+const purgingOf = ({ monotonicMs }: Clock, machine, logged = [], disk = ROOMY) =>
   new Purging({
-    machine: { expungeImages: () => true, purgeBacklog: () => 0, ...machine },
+    machine: Object.setPrototypeOf(machine, {
+      ...{ expungeImages: () => true, purgeBacklog: () => 0 },
+      ...{ purgeNeed: () => 'little', purgedBytes: 0, hasNewCuts: false },
+    }),
+    disk,
     checkpoint: async () => {},
     log: { error: (_, facts) => void logged.push(facts.job) },
     monotonicMs,
@@ -62,14 +69,63 @@ test.each([
   expect(purging.health.errors > 0).toBe(expected.length > 0)
 })
 
-test('the images are replaced every ten minutes, or as soon after that as it is possible', async () => {
+test('the images are replaced every half hour, or as soon after that as it is possible', async () => {
   const [clock, minutes] = [new Clock(), []]
   const purging = purgingOf(clock, {
     purge: async () => 'done',
-    expungeImages: () => clock.nowMs >= 15 * 60_000 && minutes.push(clock.nowMs / 60_000) > 0,
+    expungeImages: () => clock.nowMs >= 35 * 60_000 && minutes.push(clock.nowMs / 60_000) > 0,
   })
 
-  await clock.run([purging], { isBusy: false }, 40 * 60_000)
+  await clock.run([purging], { isBusy: false }, 100 * 60_000)
 
-  expect(minutes).toEqual([15, 25, 35])
+  expect(minutes).toEqual([35, 65, 95])
 })
+
+test.each([
+  ['little', 1, ROOMY, 10],
+  ['little', 12, ROOMY, 600],
+  ['little', 500, ROOMY, 1_800],
+  ['erased', 1, ROOMY, 10],
+  ['erased', 18, ROOMY, 60],
+  ['erased', 500, ROOMY, 150],
+  ['much', 500, ROOMY, 10],
+  ['little', 500, { ...ROOMY, freeBytes: 1_200 * MB }, 10],
+])(
+  'with the need %s, a round of %i MB on the disk %j has the next one after %i seconds',
+  async (need, megabytes, disk, seconds) => {
+    const [clock, starts] = [new Clock(), []]
+    const machine = {
+      purgedBytes: 0,
+      purgeNeed: () => need,
+      async purge() {
+        starts.push(clock.nowMs / 1_000)
+        machine.purgedBytes += megabytes * MB
+        return 'done'
+      },
+    }
+
+    await clock.run([purgingOf(clock, machine, [], disk)], { isBusy: false }, 2_000 * seconds + 1)
+
+    expect(starts).toEqual([0, seconds, 2 * seconds])
+  },
+)
+
+test.each([
+  ['little', 3],
+  ['much', 0],
+])(
+  'a round for a rule with the need %s replaces the images %i times in three',
+  async (need, times) => {
+    const [clock, expungeImages] = [new Clock(), vi.fn(() => true)]
+    const machine = {
+      purge: async () => 'done',
+      purgeNeed: () => need,
+      hasNewCuts: true,
+      expungeImages,
+    }
+
+    await clock.run([purgingOf(clock, machine)], { isBusy: false }, 25_000)
+
+    expect(expungeImages).toHaveBeenCalledTimes(times)
+  },
+)

@@ -11,7 +11,7 @@ import type { FileSystem, LogFile } from '../../../raft/log/files.ts'
 
 const SECTOR_BYTES = 512
 
-type Operation = 'open' | 'write' | 'datasync' | 'sync' | 'unlink' | 'truncate'
+type Operation = 'open' | 'write' | 'datasync' | 'sync' | 'unlink' | 'truncate' | 'rename'
 
 /** Makes each read wait until release() is called, if the name of its file contains `name`. */
 export class HeldReads {
@@ -49,6 +49,8 @@ export class CrashingFiles {
   heldReads: HeldReads | null = null
   readonly log: string[] = []
   readonly #synced = new Map<string, Buffer>()
+  /** By the new name: what was synced of a file whose renaming is not durable yet. */
+  readonly #renamed = new Map<string, Buffer>()
   readonly #syncedNames = new Set<string>()
   readonly #handles = new Set<LogFile>()
   readonly #underWay = new Set<Promise<unknown>>()
@@ -80,6 +82,11 @@ export class CrashingFiles {
 
   /** Loses a part of what was not synced. Must be called after kill(). */
   async cutPower(directory: string, random: () => number): Promise<void> {
+    for (const [path, renamed] of this.#renamed) {
+      if (random() < 0.5) this.#synced.set(path, renamed)
+      await fs.writeFile(path, this.#synced.get(path)!)
+    }
+    this.#renamed.clear()
     const present = new Set((await fs.readdir(directory)).map((name) => join(directory, name)))
     for (const path of new Set([...present, ...this.#syncedNames])) {
       if (dirname(path) !== directory) continue
@@ -118,6 +125,12 @@ export class CrashingFiles {
       truncate: async (path, bytes) => {
         await this.#step(life, 'truncate', path)
         await this.#finishing(() => fs.truncate(path, bytes))
+      },
+      rename: async (from, to) => {
+        await this.#step(life, 'rename', from)
+        await this.#finishing(() => fs.rename(from, to))
+        this.#renamed.set(to, this.#synced.get(from) ?? Buffer.alloc(0))
+        this.#synced.delete(from)
       },
       unlink: async (path) => {
         await this.#step(life, 'unlink', path)
@@ -188,6 +201,8 @@ export class CrashingFiles {
       this.#synced.set(path, await fs.readFile(path))
       return
     }
+    for (const [name, bytes] of this.#renamed) this.#synced.set(name, bytes)
+    this.#renamed.clear()
     for (const known of this.#syncedNames) {
       if (dirname(known) === path) this.#syncedNames.delete(known)
     }

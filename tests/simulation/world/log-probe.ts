@@ -106,6 +106,15 @@ export class LogProbe implements LogStorage {
     return this.#options.inner.removeBefore(index)
   }
 
+  async eraseThrough(index: Index): Promise<Index> {
+    const { node, inner, disk, world, observers } = this.#options
+    world.unsettled()
+    const before = disk.held.first
+    const first = await inner.eraseThrough(index)
+    if (first > before) observers.removing(node, first)
+    return first
+  }
+
   bytesSinceCheckpoint(): number {
     const bytes = this.#options.inner.bytesSinceCheckpoint()
     // The replica may now begin a checkpoint, and that is made of promises.

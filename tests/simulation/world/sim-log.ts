@@ -293,6 +293,18 @@ export class SimLog implements LogStorage {
     return this.#image().base.index + 1
   }
 
+  async eraseThrough(index: Index): Promise<Index> {
+    if (this.#spent) throw this.#spent
+    await this.#finished('remove')
+    if (this.#spent) throw this.#spent
+    const image = this.#image()
+    const [last] = index <= (image.checkpoint?.index ?? 0) ? entriesOf(image, index, index) : []
+    if (last) this.#disk.trim({ index: last.index, term: last.term })
+    // The process may die, or meet damage, before it hears of the result.
+    await this.#finished('remove')
+    return this.#image().base.index + 1
+  }
+
   bytesSinceCheckpoint(): number {
     return this.#image().bytesSinceCheckpoint
   }

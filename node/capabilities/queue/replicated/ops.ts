@@ -64,6 +64,13 @@ export function namesPositions(op: QueueOp): boolean {
   return 'matches' in op || ['setUp', 'take', 'setBase'].includes(op.type)
 }
 
+/** An ordering key can be the source of an event, and the reason of a failure can quote its payload. */
+export function quotes(op: QueueOp): readonly number[] | 'unnamed' {
+  if (op.type === 'nack') return op.reason === undefined ? [] : (op.positions ?? 'unnamed')
+  const matches = ('matches' in op && op.matches) || []
+  return matches.flatMap(([position, key]) => (typeof key === 'string' ? position : []))
+}
+
 export type Start = 'first' | 'now' | number | `since ${string}`
 
 export interface Settings {

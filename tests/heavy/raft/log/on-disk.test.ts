@@ -224,6 +224,7 @@ describe('after a failure', () => {
       mkdir: (path, options) => realFiles.mkdir(path, options),
       unlink: (path) => realFiles.unlink(path),
       truncate: realFiles.truncate,
+      rename: realFiles.rename,
       open: async (...all) => {
         const file = await realFiles.open(...all)
         const failing: LogFile = {

@@ -1,0 +1,147 @@
+// Finds the entries of the Raft log that have forgotten content.
+//
+// An entry does not know the positions of its events, and a retry has the content of an event from an older one.
+// So each id is looked up, and its event is read back. That also verifies the stored copy before the log's is erased.
+
+import type { Entry, Index } from '../../../raft/core/types.ts'
+import type { SortedStore } from '../../leveldb/sorted-store.ts'
+import { readUint48 } from '../../util/numbers.ts'
+import type { Cuts } from '../erasures/cuts.ts'
+import type { ErasureIndex } from '../erasures/erasure-index.ts'
+import { Scope } from '../erasures/scope.ts'
+import {
+  type EventCursor,
+  FINGERPRINT_AT,
+  openCommand,
+  receivedAtMsOf,
+} from '../formats/command.ts'
+import { commandsIn, openEntry } from '../formats/entry.ts'
+import { EventGroups } from '../formats/event-groups.ts'
+import { idKeyOf } from '../formats/read-set.ts'
+import { positionsOfIds } from '../ids/stored-ids.ts'
+import type { AddressedOp } from '../records/contract.ts'
+
+/** A long lookup would delay the writes (node/machine/README.md, "Old versions of a key"). */
+const IDS_AT_ONCE = 500
+
+export interface Searched {
+  readonly store: SortedStore
+  readonly cuts: Cuts
+  readonly erasures: ErasureIndex
+  /** The last position that is applied. */
+  readonly last: number
+  /** The positions of the events of which an op may have content. True if it counts as forgotten anyway. */
+  readonly quotedBy: (op: AddressedOp) => readonly number[] | true
+}
+
+/** One copy of an event, in the log or in the store. */
+interface Copy {
+  readonly receivedAtMs: number
+  readonly fingerprint: number
+}
+
+interface Logged extends Copy {
+  readonly index: Index
+  readonly key: Uint8Array
+  readonly topic: string
+  readonly isCloudEvent: boolean
+}
+
+/** The index of the last of these applied entries that has forgotten content, or 0. No purge may run meanwhile. */
+export async function lastWithForgotten(
+  entries: readonly Entry[],
+  searched: Searched,
+): Promise<Index> {
+  const { events, quotes, found: unnamed } = contentOf(entries, searched)
+  const positions = await positionsOf(events, searched)
+  const named = [...positions.filter((at) => at !== null), ...quotes.map(([, at]) => at)]
+  const kept = await keptAt(named, searched)
+  const erasedTopics = await erasedAmong(
+    events.filter((_, place) => positions[place] === null),
+    searched,
+  )
+  const isForgotten = (event: Logged, place: number): boolean => {
+    const position = positions[place]!
+    // Without an id, it has expired or its request was refused.
+    if (position === null) return mayHaveExpired(event, searched) || erasedTopics.has(event.topic)
+    const stored = kept.get(position)
+    return (
+      stored === undefined || (isEarlierEvent(event, stored) && mayHaveExpired(event, searched))
+    )
+  }
+  const quote = quotes.findLast(([, position]) => position <= searched.last && !kept.has(position))
+  return Math.max(unnamed, quote?.[0] ?? 0, events.findLast(isForgotten)?.index ?? 0)
+}
+
+function contentOf(entries: readonly Entry[], { quotedBy }: Searched) {
+  const events: Logged[] = []
+  const quotes: (readonly [index: Index, position: number])[] = []
+  let found: Index = 0
+  for (const { type, index, data } of entries) {
+    const content = type === 'normal' ? openEntry(data) : null
+    for (const cursor of commandsIn(content).map(openCommand)) {
+      while (cursor.next()) {
+        const [key, { isCloudEvent }] = [idKeyOf(cursor), cursor]
+        events.push({ index, key, topic: topicAt(cursor), isCloudEvent, ...copyAt(cursor) })
+      }
+    }
+    const ops = content?.type === 'requests' ? content.requests.flatMap(({ ops }) => ops) : []
+    for (const quoted of ops.map(quotedBy)) {
+      if (quoted === true) found = index
+      else for (const position of quoted) quotes.push([index, position])
+    }
+  }
+  return { events, quotes, found }
+}
+
+/** Of the newest event with each id. */
+async function positionsOf(
+  events: readonly Logged[],
+  { store, last }: Searched,
+): Promise<(number | null)[]> {
+  const positions: (number | null)[] = []
+  for (let from = 0; from < events.length; from += IDS_AT_ONCE) {
+    for (const all of await positionsOfIds(store, events.slice(from, from + IDS_AT_ONCE)))
+      positions.push(all.find((position) => position <= last) ?? null)
+  }
+  return positions
+}
+
+/** By position, those of these events that are not forgotten. */
+async function keptAt(
+  positions: readonly number[],
+  { store, cuts, last }: Searched,
+): Promise<Map<number, Copy>> {
+  const wanted = new Set(positions.filter((position) => position >= 1 && position <= last))
+  const kept = new Map<number, Copy>()
+  const ascending = [...wanted].sort((one, other) => one - other)
+  for await (const { firstPosition, cursor } of new EventGroups(store).at(ascending)) {
+    while (cursor.next()) {
+      const position = firstPosition + cursor.seen - 1
+      if (wanted.has(position) && !cursor.isStripped && !cuts.has(topicAt(cursor), position))
+        kept.set(position, copyAt(cursor))
+    }
+  }
+  return kept
+}
+
+async function erasedAmong(events: readonly Logged[], { erasures }: Searched) {
+  const topics = [...new Set(events.map(({ topic }) => topic))]
+  const erasedTo = await erasures.upTo(topics.map((topic) => new Scope(topic)))
+  return new Set(topics.filter((_, place) => erasedTo[place]! > 0))
+}
+
+/** The id of a CloudEvent expires with the topic under which it came first. */
+const mayHaveExpired = ({ topic, isCloudEvent }: Logged, { cuts: { ids } }: Searched): boolean =>
+  (isCloudEvent ? ids.highest : ids.upTo(topic)) > 0
+
+/** Its id has come again with other content. A conflict is younger than the stored event instead. */
+const isEarlierEvent = (logged: Copy, stored: Copy): boolean =>
+  logged.fingerprint !== stored.fingerprint && logged.receivedAtMs < stored.receivedAtMs
+
+const topicAt = (cursor: EventCursor): string => cursor.text(cursor.topicAt, cursor.eventIdAt)
+
+const copyAt = ({ bytes, start }: EventCursor): Copy => ({
+  receivedAtMs: receivedAtMsOf(bytes),
+  fingerprint: readUint48(bytes, start + FINGERPRINT_AT),
+})
