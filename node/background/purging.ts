@@ -25,7 +25,7 @@ const RECORDED_SOON_MS = 200
 export interface PurgingOptions extends JobSurroundings {
   readonly machine: Pick<
     Maintenance,
-    'purge' | 'purgeBacklog' | 'purgeNeed' | 'purgedBytes' | 'expungeImages' | 'hasNewCuts'
+    'purge' | 'purgeBacklog' | 'purgeNeed' | 'purgedBytes' | 'expungeImages' | 'hasNewCuts' | 'packing'
   >
   readonly checkpoint: () => Promise<void>
   readonly disk: Pick<DiskReserve, 'bytes' | 'freeBytes' | 'isLow'>
@@ -88,7 +88,9 @@ export class Purging implements Job {
     const { machine, disk, monotonicMs } = this.#options
     const nowMs = monotonicMs()
     const need = this.#isBehind || isTight(disk) ? 'much' : machine.purgeNeed()
-    if (nowMs < this.#last.startMs + pauseMs(this.#last.bytes, need)) return null
+    // A round that found nothing says nothing about the cost of the next one, but the size of the store does.
+    const bytes = Math.max(this.#last.bytes, need === 'little' ? machine.packing().storedBytes : 0)
+    if (nowMs < this.#last.startMs + pauseMs(bytes, need)) return null
     // After its checkpoint, a cluster that stays quiet has no other one that could replace the images.
     const mayBeLast = need !== 'much' && machine.hasNewCuts
     const expunges = mayBeLast || nowMs - this.#expungedMs >= EXPUNGE_EVERY_MS

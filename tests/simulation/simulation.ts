@@ -18,6 +18,7 @@ import { Trace } from './run/trace.ts'
 import { CacheClients } from './workloads/sim-cache.ts'
 import { Calls } from './workloads/sim-calls.ts'
 import { countersOf, readFrom, SimClients } from './workloads/sim-clients.ts'
+import { LogErasures } from './workloads/sim-log-erasing.ts'
 import { Forgetting } from './workloads/sim-forgetting.ts'
 import { Jobs } from './workloads/sim-jobs.ts'
 import { LockClients } from './workloads/sim-locks.ts'
@@ -56,6 +57,7 @@ export class Simulation {
   readonly jobs: Jobs | null
   readonly upgrades: Upgrades
   readonly operator: Operator | null
+  readonly #logErasures: LogErasures | null
   readonly #quick: QuickChecks | null
 
   constructor(plan: Plan, trace = new Trace()) {
@@ -88,6 +90,8 @@ export class Simulation {
       )
       this.cluster.observers.push(this.clients.forgetting)
     }
+    this.#logErasures = plan.erasesLogs ? new LogErasures(world, nodes, this.clients.forgetting!) : null
+    if (this.#logErasures !== null) this.cluster.observers.push(this.#logErasures)
     if (plan.lockClients > 0) this.cluster.observers.push(new TimeMovesByEntries(world, nodes))
     this.jobs = plan.jobs ? new Jobs(this.cluster, this.clients.forgetting!) : null
     this.operator = plan.changes && new Operator(this.cluster, plan.changes)
@@ -120,6 +124,7 @@ export class Simulation {
     if (plan.queueWorkers > 0) this.queueWorkers.start(plan.queueWorkers)
     if (this.jobs !== null) this.jobs.start()
     else this.clients.forgetting?.start()
+    this.#logErasures?.start()
     if (plan.packs && !plan.logs) startPacking(cluster, () => this.#safety)
     if (plan.isUpgraded) this.upgrades.start()
     this.operator?.start()
@@ -143,6 +148,7 @@ export class Simulation {
     if (plan.queueWorkers > 0) await this.queueWorkers.ended(plan.queueWorkers)
     await this.jobs?.ended()
     await this.clients.forgetting?.ended()
+    await this.#logErasures?.ended()
     this.jobs?.checkIndexes()
     const verdict = await this.verdict()
     if (plan.endsWithRollback) await new Rollback(cluster).run()

@@ -134,11 +134,12 @@ export class Purge {
   }
 
   /** An estimate of whether rules have forgotten enough for a compaction. */
-  hasMuchToFree(cuts: Cuts): boolean {
+  hasMuchToFree(cuts: Cuts, lastPosition: number): boolean {
     const events = this.#lags(cuts).reduce((most, lag) => Math.max(most, lag), 0)
     const { logicalBytes, to } = this.#packs.progress
     const eventBytes = Math.max(this.#bytesPerPosition, logicalBytes / Math.max(1, to))
-    return events > BEHIND.events || events * eventBytes >= COMPACT_AFTER_BYTES
+    const isMost = events > lastPosition / 2
+    return isMost || events > BEHIND.events || events * eventBytes >= COMPACT_AFTER_BYTES
   }
 
   #lags(cuts: Cuts): number[] {

@@ -23,6 +23,7 @@ const SCENARIOS = [
   'late-workers',
   'upgrade',
   'forgetting',
+  'erased-logs',
   'packing',
   'lost-keys',
   'volume-snapshots',

@@ -13,7 +13,7 @@ const ROOMY = { bytes: 1_000 * MB, freeBytes: 9_000 * MB, isLow: false }
 const purgingOf = ({ monotonicMs }: Clock, machine, logged = [], disk = ROOMY) =>
   new Purging({
     machine: Object.setPrototypeOf(machine, {
-      ...{ expungeImages: () => true, purgeBacklog: () => 0 },
+      ...{ expungeImages: () => true, purgeBacklog: () => 0, packing: () => ({ storedBytes: 0 }) },
       ...{ purgeNeed: () => 'little', purgedBytes: 0, hasNewCuts: false },
     }),
     disk,
@@ -109,6 +109,16 @@ test.each([
     expect(starts).toEqual([0, seconds, 2 * seconds])
   },
 )
+
+test('in a large store, a rule that has forgotten little waits, but not after a start', async () => {
+  const [clock, minutes] = [new Clock(), []]
+  const purge = async () => minutes.push(clock.nowMs / 60_000) && 'done'
+  const machine = { purge, packing: () => ({ storedBytes: 500 * MB }) }
+
+  await clock.run([purgingOf(clock, machine)], { isBusy: false }, 31 * 60_000)
+
+  expect(minutes).toEqual([0, 30])
+})
 
 test.each([
   ['little', 3],

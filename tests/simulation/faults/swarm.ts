@@ -55,6 +55,8 @@ export interface Plan {
   readonly jobs: boolean | 'spared'
   /** Operators let the cluster forget events. */
   readonly forgets: boolean | 'by lasting rules'
+  /** Nodes erase what is forgotten from their logs. It needs `forgets`. */
+  readonly erasesLogs?: boolean
   /** Nodes get a newer release one by one, and sometimes the older one again. */
   readonly isUpgraded: boolean
   /** Its number says which node should lead. */
@@ -159,6 +161,7 @@ export interface Overrides {
   readonly abandons?: boolean
   readonly jobs?: boolean | 'spared'
   readonly forgets?: Plan['forgets']
+  readonly erasesLogs?: boolean
   readonly isUpgraded?: boolean
   readonly shard?: number
   readonly sleeps?: boolean
@@ -194,6 +197,9 @@ const JOBS = {
   thinkUs: 3 * SECOND,
   faultEveryUs: 4 * SECOND,
 }
+
+/** Nothing but an erasure shortens a log. */
+const ERASED_LOGS = { forgets: true, erasesLogs: true, keepEntries: 100_000 }
 
 const SCENARIO_FAULT_EVERY_US = 2 * SECOND
 
@@ -232,6 +238,9 @@ const SCENARIO_LIMITS: Partial<Record<Scenario, Overrides>> = {
   'late-writes': { forgets: true, packs: true, sleeps: true },
   forgetting: { forgets: true },
   'lasting-rules': { forgets: 'by lasting rules' },
+  'erased-logs': ERASED_LOGS,
+  'erased-logs-and-laggards': { ...ERASED_LOGS, queueWorkers: 3 },
+  'erased-logs-on-full-disks': ERASED_LOGS,
   'packing-without-power': { packs: true },
   'quick-duplicates': { quickDuplicates: true, forgets: true, lockClients: 2, thinkUs: 100 * MS },
   runs: { forgets: true, logs: true },
@@ -315,6 +324,7 @@ export function planOf(seed: number, safetySeconds = 60, overrides: Overrides = 
   if (overrides.endsWithRollback) plan = { ...plan, endsWithRollback: true }
   if (overrides.abandons) plan = { ...plan, abandons: true }
   if (overrides.jobs) plan = { ...plan, jobs: overrides.jobs }
+  if (overrides.erasesLogs) plan = { ...plan, erasesLogs: true }
   if (forgets !== undefined) plan = { ...plan, forgets }
   if (isUpgraded !== undefined) plan = { ...plan, isUpgraded }
   if (shard !== undefined) plan = { ...plan, shard }

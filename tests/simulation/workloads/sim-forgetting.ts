@@ -18,6 +18,8 @@ import type { Group } from '../../../node/group/group.ts'
 import type { Erasure } from '../../../node/machine/erasures/erasure.ts'
 import { TopicCuts } from '../../../node/machine/erasures/topic-cuts.ts'
 import {
+  FINGERPRINT_AT,
+  FINGERPRINT_BYTES,
   KEY_SPACE_TOPIC,
   openCommand,
   receivedAtMsOf,
@@ -25,6 +27,7 @@ import {
 import { openEntry } from '../../../node/machine/formats/entry.ts'
 import { eventJson } from '../../../node/machine/formats/event-json.ts'
 import { idKey } from '../../../node/machine/formats/keys.ts'
+import { idKeyOf } from '../../../node/machine/formats/read-set.ts'
 import {
   ACCEPTED,
   type EntryOutcome,
@@ -75,7 +78,7 @@ export class Forgetting implements Observer {
   /** What each node has purged: the version of its cuts. */
   readonly #purged = new WeakMap<Group, number>()
   /** By position. `atMs`: when it was received. */
-  readonly #events = new Map<number, { readonly shown: ShownEvent; readonly atMs: number }>()
+  readonly #events = new Map<number, { readonly shown: ShownEvent; readonly atMs: number; readonly stampMs: number }>()
   readonly #byId = new Map<string, ShownEvent>()
   readonly #rulesLast: boolean
   readonly #hasLogs: boolean
@@ -221,6 +224,30 @@ export class Forgetting implements Observer {
       this.#erasedAt(topic, position) <= appliedIndex
   }
 
+  /** The same by position alone. */
+  forgottenAt(machine: Group['machine']): (position: number) => boolean {
+    const isKnown = this.knownTo(machine)
+    return (position) => isKnown(this.#events.get(position)!.shown.topic, position)
+  }
+
+  /** Some node has forgotten this event. */
+  isForgotten(position: number): boolean {
+    const { topic } = this.#events.get(position)!.shown
+    return position <= this.#cuts.upTo(topic) || Number.isFinite(this.#erasedAt(topic, position))
+  }
+
+  /** Its `received_at`, also from a wrong clock. */
+  stampOf(position: number): number {
+    return this.#events.get(position)!.stampMs
+  }
+
+  /** Its id has expired, and a later event has the same id and the same content. */
+  hasComeAgain(position: number): boolean {
+    return this.#newestByContent.get(this.#contents.get(position)!)! > position
+  }
+  readonly #contents = new Map<number, string>()
+  readonly #newestByContent = new Map<string, number>()
+
   #mayHide(machine: Group['machine'], topic: string, position: number): boolean {
     if (machine.cuts.has(topic, position) || position <= this.#cuts.upTo(topic)) return true
     return Number.isFinite(this.#erasedAt(topic, position))
@@ -284,7 +311,11 @@ export class Forgetting implements Observer {
       const position = positions[place]!
       if (flags[place] !== ACCEPTED || this.#events.has(position)) continue
       const shown = renamed(shownIn(eventJson(cursor, position)))
-      this.#events.set(position, { shown, atMs })
+      this.#events.set(position, { shown, atMs, stampMs: receivedAtMsOf(command) })
+      const fingerprintAt = cursor.start + FINGERPRINT_AT
+      const content = `${idKeyOf(cursor)} ${cursor.text(fingerprintAt, fingerprintAt + FINGERPRINT_BYTES, 'latin1')}`
+      this.#contents.set(position, content)
+      this.#newestByContent.set(content, position)
       if (shown.topic === KEPT) this.#firstKept = Math.min(this.#firstKept, position)
       this.#byId.set(JSON.stringify([shown.topic, shown.eventId]), shown)
     }
