@@ -83,9 +83,9 @@ async function startParts(assembly: Assembly, probe: StartingProbe) {
   const member = await openMember(assembly, { storage, links, onDoubt, pendingBytes })
   const background: Background = await openBackground(assembly, storage, member, pendingBytes)
   const { replica, machine, backend, view } = member
-  const { upkeep, reports, diskReserveBytes } = background
+  const { upkeep, reports, diskReserveBytes, purge } = background
   const front = openFront(config, around, {
-    ...{ backend, view, meters },
+    ...{ backend, view, meters, purge },
     instruments: {
       eventLoopDelayMs: () => member.delay.read(),
       diskUsage: diskUsageOf(storage.directories, around.monotonicMs),

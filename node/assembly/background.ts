@@ -13,6 +13,8 @@ import { Scheduler } from '../background/scheduler.ts'
 import { openScrubMark } from '../background/scrub-mark.ts'
 import { Upkeep } from '../background/upkeep.ts'
 import { ENTRY } from '../data-dir/entries.ts'
+import { keptCopies } from '../data-dir/marks.ts'
+import type { PurgeControl } from '../front/api.ts'
 import { afterRealTime } from '../group/ticker.ts'
 import type { Assembly } from './assembly.ts'
 import type { Member } from './member.ts'
@@ -21,6 +23,7 @@ import type { Storage } from './storage.ts'
 export interface Background {
   readonly upkeep: Upkeep
   readonly reports: JobReport[]
+  readonly purge: PurgeControl
   readonly start: () => void
   readonly diskReserveBytes: number
 }
@@ -80,5 +83,10 @@ export async function openBackground(
     scheduler.start()
   }
   const reports = jobs.map(({ health }) => health)
-  return { upkeep, reports, start, diskReserveBytes: disk.reserve.bytes }
+  const purge: PurgeControl = {
+    cleanIndex: () => Math.min(machine.maintenance.cleanIndex, logErasing.cleanIndex),
+    hurry: (index) => logErasing.hurry(index),
+    copies: () => keptCopies(directory),
+  }
+  return { upkeep, reports, purge, start, diskReserveBytes: disk.reserve.bytes }
 }

@@ -33,6 +33,7 @@ type OwnInstruments =
 
 interface Behind extends Pick<Node, 'view' | 'meters'> {
   readonly backend: Backend
+  readonly purge: Node['purge']
   readonly instruments: Omit<Node['instruments'], OwnInstruments>
 }
 

@@ -1,10 +1,10 @@
 // The changes that a running node makes in DATA_DIR, apart from those of its store (open-store.ts).
 
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { parseSegmentName } from '../../raft/log/segment.ts'
-import { ENTRY, IN_STORE } from './entries.ts'
+import { ENTRY, IN_STORE, isGivenUpStore } from './entries.ts'
 import { execute } from './execute.ts'
 import { RemovedError } from './removed-error.ts'
 import type { Step } from './steps.ts'
@@ -31,6 +31,13 @@ export const markFork = (dataDir: string, peer: string): Promise<void> =>
 export function markedFork(dataDir: string): string | null {
   const mark = join(dataDir, FORK)
   return existsSync(mark) ? readFileSync(mark, 'utf8') || 'the majority' : null
+}
+
+/** The old stores and logs in DATA_DIR. No purge may change them (node/README.md, rule 9). */
+export function keptCopies(dataDir: string): string[] {
+  const names = existsSync(dataDir) ? readdirSync(dataDir).filter(isGivenUpStore).sort() : []
+  const others = [ENTRY.firstRelease, join(ENTRY.store, IN_STORE.keptLog)]
+  return [...others.filter((name) => existsSync(join(dataDir, name))), ...names]
 }
 
 /**

@@ -59,6 +59,7 @@ export interface Node {
   readonly requests: RequestMeter
   readonly meters: Meters
   readonly instruments: Instruments
+  readonly purge: PurgeControl
   readonly allowedHosts: readonly string[]
   readonly corsOrigins: readonly string[]
   readonly controlUrl: string | null
@@ -226,6 +227,16 @@ export interface ProcessFacts {
   readonly firstIndex: number
   readonly lastIndex: number
   readonly lastTerm: number
+}
+
+/** How far erased content has left the files of this node. */
+export interface PurgeControl {
+  /** Neither the store nor the Raft log has what was erased up to this log entry. */
+  cleanIndex(): number
+  /** Somebody waits for that to reach this entry. */
+  hurry(index: number): void
+  /** The folders in DATA_DIR that no purge reaches. */
+  copies(): string[]
 }
 
 interface Instruments {

@@ -53,6 +53,7 @@ export interface NodeOptions {
   readonly pendingBytesMax?: number
   readonly frameBytesMax?: number
   readonly allowedHosts?: readonly string[]
+  readonly purge?: Node['purge']
   readonly corsOrigins?: readonly string[]
   readonly controlUrl?: string
   /** Capabilities that keep records, beside those of every node. */
@@ -260,6 +261,7 @@ async function startNodeIn(
       jobs: [{ name: 'purge', errors: 0, isOverdue: false, backlog: 0 }],
       peerNotes: () => ({ linkUp: 2, dropped: 1 }),
     },
+    purge: options.purge ?? { cleanIndex: () => 0, hurry: () => {}, copies: () => [] },
     allowedHosts: options.allowedHosts ?? [],
     corsOrigins: options.corsOrigins ?? [],
     controlUrl: options.controlUrl ?? null,

@@ -14,6 +14,8 @@ import { forgetRoutes } from './forget-routes.ts'
 import { Keeper } from './keeper.ts'
 import { Loan } from './loan.ts'
 import type { RetentionOp } from './ops.ts'
+import { PurgeReports } from './purge-reports.ts'
+import { purgeRoutes } from './purge-routes.ts'
 import { RetentionMachine } from './retention-machine.ts'
 import { RetentionService } from './retention-service.ts'
 import { retentionRoutes } from './routes.ts'
@@ -60,13 +62,16 @@ export const retention: Capability & Replicated = {
     const keeper = new Keeper({ ...node, machine, vote: (op) => service.vote(op) })
     node.instruments.jobs.push(keeper.health)
     const loan = new Loan(node, machine)
+    const purgeReports = new PurgeReports(node)
+    node.view.gossip.attach('purge', purgeReports)
     node.view.gossip.attach('loan', loan)
     node.backend.onMoved(() => void keeper.tick())
     storeErasuresAtOnce(node.backend)
     return {
       routes: retentionRoutes(node, service, loan)
         .route('/', forgetPreviewRoutes(node))
-        .route('/', forgetRoutes(node, service)),
+        .route('/', forgetRoutes(node, service))
+        .route('/', purgeRoutes(node, purgeReports)),
       metrics: {
         sekali_retention_rules: gauge('Rules of retention.', () => machine.rules.length),
         sekali_retention_rules_paused: gauge(
