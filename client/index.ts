@@ -65,6 +65,7 @@ export type { RetentionCalls as Retention } from './sdk/retention/retention.ts'
 export type {
   ForgetPreview,
   Forgotten,
+  PurgeProgress,
   RetentionRule,
   SetRulesOptions,
   StandingRule,

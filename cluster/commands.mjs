@@ -373,10 +373,11 @@ export const COMMANDS = /** @type {const} */ ({
       query: ['QUERY', "such as 'email:ana@example.com OR user.id:4711'"],
       loose: 'match as `search` does: also parts of values, in any case, and a negation alone',
       yes: 'forget the events; without it, they are only counted',
+      wait: 'return when no file of any member has the content; alone, it waits for earlier erasures',
       nodes: NODES,
       shard: SHARD,
     },
-    notes: `${TIMES}\nExits with 1 if nothing matches.\nThis cannot be undone. The ids stay known, so a retry cannot store a forgotten event again until its id expires.`,
+    notes: `${TIMES}\nExits with 1 if nothing matches, or if --wait finds a member that is down or keeps a copy.\nThis cannot be undone. The ids stay known, so a retry cannot store a forgotten event again until its id expires.`,
   },
   client: {
     summary: 'writes CLIENTS_FILE: the clients, their tokens and their rights',

@@ -1,6 +1,6 @@
 // Looks into packs. A test that searches a store's files for a secret would otherwise pass because of the compression.
 
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { zstdDecompressSync } from 'node:zlib'
 import type { SortedStore } from '../node/leveldb/sorted-store.ts'
@@ -26,6 +26,24 @@ export function unpackedText(file: string): string {
     }
   }
   return text
+}
+
+/**
+ * The files below a directory that have this text, also in a pack. A compaction of an open database may delete a
+ * file after the listing, and its content may then be in a new one. So the search begins again.
+ */
+export function filesWith(directory: string, text: string): string[] {
+  for (;;) {
+    const found = readdirSync(directory, { recursive: true, withFileTypes: true })
+    const files = found
+      .filter((one) => one.isFile())
+      .map((one) => path.join(one.parentPath, one.name))
+    try {
+      return files.filter((file) => unpackedText(file).includes(text))
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+    }
+  }
 }
 
 /** LevelDB's log cuts a value at the end of each block. */

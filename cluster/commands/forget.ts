@@ -3,18 +3,23 @@
 //
 // Each shard does its part and prints its lines. Whether nothing has matched is judged over all of them.
 
-import { runCommand, type ValuesOf } from './common/args.ts'
+import { runCommand, UsageError, type ValuesOf } from './common/args.ts'
 import { inEachShard, type ShardCall } from './common/one-call.ts'
 import { PAYLOADS_AS_TEXT } from './common/payload-text.ts'
 import { say } from './common/terminal.ts'
 import { forgetMatches } from './forget/matches.ts'
-import { type Request, requestOf } from './forget/request.ts'
+import { namesNothing, type Request, requestOf } from './forget/request.ts'
 import { forgetEvent, forgetTopic } from './forget/topic.ts'
+import { waitForPurge } from './forget/wait.ts'
 
 await runCommand('forget', main)
 
 async function main(values: ValuesOf<'forget'>): Promise<number> {
+  if (values.wait && namesNothing(values, Date.now()))
+    return inEachShard({ ...values, topic: undefined }, waitForPurge)
   const request = requestOf(values, Date.now())
+  if (values.wait && !values.yes && request.type !== 'event')
+    throw new UsageError('--wait needs --yes, because a preview erases nothing')
   let hasMatched = false
   const inShard = async (call: ShardCall): Promise<number> => {
     if (await carryOut(request, call, values.yes)) hasMatched = true
@@ -22,6 +27,7 @@ async function main(values: ValuesOf<'forget'>): Promise<number> {
   }
   await inEachShard({ ...values, topic: request.topic }, inShard, PAYLOADS_AS_TEXT)
   if (!hasMatched) return 1
+  if (values.wait) return inEachShard({ ...values, topic: request.topic }, waitForPurge)
   if (!values.yes && request.type !== 'event')
     say('Nothing has changed. Add --yes to forget for good.')
   return 0

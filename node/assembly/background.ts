@@ -13,11 +13,11 @@ import { Scheduler } from '../background/scheduler.ts'
 import { openScrubMark } from '../background/scrub-mark.ts'
 import { Upkeep } from '../background/upkeep.ts'
 import { ENTRY } from '../data-dir/entries.ts'
-import { keptCopies } from '../data-dir/marks.ts'
 import type { PurgeControl } from '../front/api.ts'
 import { afterRealTime } from '../group/ticker.ts'
 import type { Assembly } from './assembly.ts'
 import type { Member } from './member.ts'
+import { purgeControl } from './purge-control.ts'
 import type { Storage } from './storage.ts'
 
 export interface Background {
@@ -83,10 +83,6 @@ export async function openBackground(
     scheduler.start()
   }
   const reports = jobs.map(({ health }) => health)
-  const purge: PurgeControl = {
-    cleanIndex: () => Math.min(machine.maintenance.cleanIndex, logErasing.cleanIndex),
-    hurry: (index) => logErasing.hurry(index),
-    copies: () => keptCopies(directory),
-  }
+  const purge = purgeControl({ machine, logErasing, directory, monotonicMs })
   return { upkeep, reports, purge, start, diskReserveBytes: disk.reserve.bytes }
 }

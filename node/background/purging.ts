@@ -25,7 +25,13 @@ const RECORDED_SOON_MS = 200
 export interface PurgingOptions extends JobSurroundings {
   readonly machine: Pick<
     Maintenance,
-    'purge' | 'purgeBacklog' | 'purgeNeed' | 'purgedBytes' | 'expungeImages' | 'hasNewCuts' | 'packing'
+    | 'purge'
+    | 'purgeBacklog'
+    | 'purgeNeed'
+    | 'purgedBytes'
+    | 'expungeImages'
+    | 'hasNewCuts'
+    | 'packing'
   >
   readonly checkpoint: () => Promise<void>
   readonly disk: Pick<DiskReserve, 'bytes' | 'freeBytes' | 'isLow'>

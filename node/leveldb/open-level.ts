@@ -123,7 +123,11 @@ function databaseOf(
       const before = verifier.writtenBytes
       await verifier.aroundCompaction({ gte, lte }, async () => {
         await flush()
-        await level.compactRange(gte, lte)
+        // LevelDB chooses the last level first, and may meanwhile move a table with old values below that.
+        for (let depth = -1; depth < verifier.depthOf({ gte, lte });) {
+          depth = Math.max(1, verifier.depthOf({ gte, lte }))
+          await level.compactRange(gte, lte)
+        }
         // A replaced table that an iterator held meanwhile is deleted only by the next flush.
         await Promise.all(iterators)
         await flush()

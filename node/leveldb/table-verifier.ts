@@ -57,6 +57,13 @@ export class TableVerifier implements Verifier {
     this.#live.update()
   }
 
+  /** The deepest level that has a table in this span. */
+  depthOf(span: KeySpan): number {
+    this.update()
+    const inSpan = this.#live.all().filter((table) => table.overlaps(span))
+    return inSpan.reduce((deepest, { facts }) => Math.max(deepest, facts.level), 0)
+  }
+
   /** The write-ahead log that the MANIFEST names. Each flush of the memtable changes it. */
   oldestLog(): string | null {
     this.update()

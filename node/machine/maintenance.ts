@@ -214,7 +214,8 @@ export class Maintenance {
     const { purge, acceptedBytes } = journal
     // A size limit forgets as much as is published, however large the events are.
     const hasGrown = acceptedBytes - this.#round.acceptedBytes >= PURGE_AFTER_BYTES
-    const isMuch = purge.hasMuchToFree(records.cuts, journal.position) || purge.hasManyErasures(records.cuts)
+    const isMuch =
+      purge.hasMuchToFree(records.cuts, journal.position) || purge.hasManyErasures(records.cuts)
     if (isMuch || (hasGrown && this.hasNewCuts)) return 'much'
     return this.#hasErasedContent ? 'erased' : 'little'
   }

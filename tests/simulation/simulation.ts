@@ -18,10 +18,10 @@ import { Trace } from './run/trace.ts'
 import { CacheClients } from './workloads/sim-cache.ts'
 import { Calls } from './workloads/sim-calls.ts'
 import { countersOf, readFrom, SimClients } from './workloads/sim-clients.ts'
-import { LogErasures } from './workloads/sim-log-erasing.ts'
 import { Forgetting } from './workloads/sim-forgetting.ts'
 import { Jobs } from './workloads/sim-jobs.ts'
 import { LockClients } from './workloads/sim-locks.ts'
+import { LogErasures } from './workloads/sim-log-erasing.ts'
 import { Operator } from './workloads/sim-operator.ts'
 import { startPacking } from './workloads/sim-packing.ts'
 import { QueueWorkers } from './workloads/sim-queue.ts'
@@ -90,7 +90,9 @@ export class Simulation {
       )
       this.cluster.observers.push(this.clients.forgetting)
     }
-    this.#logErasures = plan.erasesLogs ? new LogErasures(world, nodes, this.clients.forgetting!) : null
+    this.#logErasures = plan.erasesLogs
+      ? new LogErasures(world, nodes, this.clients.forgetting!)
+      : null
     if (this.#logErasures !== null) this.cluster.observers.push(this.#logErasures)
     if (plan.lockClients > 0) this.cluster.observers.push(new TimeMovesByEntries(world, nodes))
     this.jobs = plan.jobs ? new Jobs(this.cluster, this.clients.forgetting!) : null

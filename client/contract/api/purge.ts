@@ -5,7 +5,8 @@ import { z } from 'zod'
 export const purgeRequestSchema = z
   .strictObject({
     index: z.int().nonnegative().optional().meta({
-      description: 'From the first response. Without it, the request is about all erasures until now.',
+      description:
+        'From the first response. Without it, the request is about all erasures until now.',
     }),
   })
   .meta({ id: 'PurgeRequest' })

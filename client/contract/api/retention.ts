@@ -139,7 +139,7 @@ const standingRuleSchema = z.object({
   }),
   purged_to: position.optional().meta({
     description:
-      'Up to this position, the node that answers has deleted their content from its disk.',
+      'Up to this position, the node that answers has taken their content out of its database.',
   }),
   would_forget: z
     .object({

@@ -1,5 +1,6 @@
 // What the calls of retention take and return, for one cluster and for several shards.
 
+import type { PurgeAnswer } from '../../contract/api/purge.ts'
 import type {
   ChangeRuleRequest,
   ChangeRuleResponse,
@@ -25,6 +26,9 @@ export type Forgotten = ForgetAnswer & {
 
 /** The topics that an erasure would cover, and those below them, with the events that they have. */
 export type ForgetPreview = Omit<ForgetPreviewPage, 'next'>
+
+/** How far the members have deleted erased content from their files, in one `shard` if there are several. */
+export type PurgeProgress = PurgeAnswer & { readonly shard?: number }
 
 export interface SetRulesOptions extends CallOptions {
   /** Changes nothing. `would_forget` says what each rule would forget now. */

@@ -1,6 +1,7 @@
 // Says how long the cluster keeps events, and lets it forget some at once. All calls can be repeated
 // safely, so the client repeats them until a node answers.
 
+import { purgeAnswerSchema } from '../../contract/api/purge.ts'
 import {
   changeRuleResponseSchema,
   type ForgetRequest,
@@ -14,6 +15,7 @@ import type {
   ChangedRule,
   ForgetPreview,
   Forgotten,
+  PurgeProgress,
   RetentionRule,
   RuleChange,
   SetRulesOptions,
@@ -123,6 +125,26 @@ export class Retention {
       after = page.next
     } while (after !== null)
     return preview
+  }
+
+  /**
+   * Hurries the members, and says how far each has deleted erased content from its files. Returns one item for
+   * each shard. Pass the last result to ask about the same erasures again.
+   *
+   * @example
+   * ```ts
+   * const first = await sekali.retention.purgeProgress()
+   * const later = await sekali.retention.purgeProgress(first)
+   * ```
+   */
+  async purgeProgress(
+    earlier: readonly PurgeProgress[] = [],
+    given: CallOptions = {},
+  ): Promise<PurgeProgress[]> {
+    const options = checked('purgeProgress()', given, CALL_OPTIONS)
+    const body = { index: earlier[0]?.index }
+    const wanted = { body, scope: '**', span: this.#connection.span(options) }
+    return [await this.#connection.ask('POST /purge', purgeAnswerSchema, wanted)]
   }
 }
 

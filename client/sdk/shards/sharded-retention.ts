@@ -13,6 +13,7 @@ import type {
   ChangedRule,
   ForgetPreview,
   Forgotten,
+  PurgeProgress,
   RetentionRule,
   RuleChange,
   SetRulesOptions,
@@ -33,6 +34,8 @@ export function shardedRetention(shards: ShardList): RetentionCalls {
       forgetInShards(shards, what, checked('forget()', given, CALL_OPTIONS)),
     previewForget: async (topic, given = {}) =>
       previewInShards(shards, topic, checked('previewForget()', given, CALL_OPTIONS)),
+    purgeProgress: async (earlier = [], given = {}) =>
+      progressOfShards(shards, earlier, checked('purgeProgress()', given, CALL_OPTIONS)),
   }
 }
 
@@ -125,6 +128,18 @@ async function previewInShards(
     topics: parts.flatMap(({ topics }) => topics),
     below: parts.flatMap(({ below }) => below),
   }
+}
+
+async function progressOfShards(
+  shards: ShardList,
+  earlier: readonly PurgeProgress[],
+  options: CallOptions,
+): Promise<PurgeProgress[]> {
+  const lists = await inEach(shards, options, async (retention, shard) => {
+    const own = earlier.filter((one) => one.shard === shard)
+    return (await retention.purgeProgress(own, options)).map((one) => ({ ...one, shard }))
+  })
+  return lists.flat()
 }
 
 function isIn(map: Shards, shard: number, topic: string): boolean {

@@ -40,6 +40,13 @@ export function requestOf(values: ValuesOf<'forget'>, nowMs: number): Request {
   return id === undefined ? { type: 'topic', topic } : { type: 'event', topic, id }
 }
 
+/** With --yes, a topic was meant, and is missing. */
+export function namesNothing(values: ValuesOf<'forget'>, nowMs: number): boolean {
+  const { topic, id, loose, yes } = values
+  const filters = filtersOf({ ...values, topic: undefined }, nowMs)
+  return (topic ?? id) === undefined && !loose && !yes && Object.keys(filters).length === 0
+}
+
 function matchesOf(topic: string | undefined, filters: Filters, isLoose: boolean): Matches {
   const { contains = [], where = [], pattern, source, q } = filters
   const query = q === undefined ? null : parseQuery(q)

@@ -21,7 +21,7 @@ import { workerRoutes } from './routes/routes.ts'
 import { stateRoutes } from './routes/state-routes.ts'
 import { steeringRoutes } from './routes/steering-routes.ts'
 
-export { withoutQuotes } from './local/quotes.ts'
+export { quotesForgotten, withoutQuotes } from './local/quotes.ts'
 
 export const queue: Capability & Replicated = {
   replicated: {

@@ -93,7 +93,7 @@ export const retention: Capability & Replicated = {
           () => machine.fill,
         ),
         sekali_retention_unpurged_erasures: gauge(
-          'Erased events and topics whose content this node has not yet deleted from its disk.',
+          'Erased events and topics whose content this node has not yet deleted from its database.',
           () => machine.cuts.unpurged.size,
         ),
         sekali_retention_vote_alone: gauge(

@@ -76,5 +76,8 @@ export class PurgeReports implements Annex {
 function progressIn(message: Message | null, index: number): Progress {
   if (message === null) return { state: 'outdated', copies: [] }
   const { clean, copies } = message
-  return { state: clean >= index && copies !== undefined ? 'done' : 'working', copies: copies ?? [] }
+  return {
+    state: clean >= index && copies !== undefined ? 'done' : 'working',
+    copies: copies ?? [],
+  }
 }

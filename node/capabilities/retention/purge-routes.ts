@@ -33,7 +33,9 @@ export function purgeRoutes(node: Node, reports: PurgeReports): Hono<Env> {
       if (index === undefined || index > applied())
         await waitForEarlierWrites(backend, node.monotonicMs() + node.publishDeadlineMs)
       if (index !== undefined && index > applied())
-        throw new SekaliError('invalid_request', `index: the log ends at ${applied()}`, { field: 'index' })
+        throw new SekaliError('invalid_request', `index: the log ends at ${applied()}`, {
+          field: 'index',
+        })
       return c.json<PurgeAnswer>(reports.ask(index ?? applied()))
     },
   )

@@ -4,6 +4,7 @@
 import type { z } from 'zod'
 import * as cache from '../../../client/contract/api/cache.ts'
 import * as locks from '../../../client/contract/api/locks.ts'
+import * as purge from '../../../client/contract/api/purge.ts'
 import * as queue from '../../../client/contract/api/queue.ts'
 import * as retention from '../../../client/contract/api/retention.ts'
 import { SekaliError } from '../../../client/errors.ts'
@@ -32,7 +33,7 @@ interface Fault {
 }
 
 /** A thread cannot get a schema in a message. It gets the name, and finds the schema here. */
-const SCHEMAS = new Map(Object.entries({ ...cache, ...locks, ...queue, ...retention }))
+const SCHEMAS = new Map(Object.entries({ ...cache, ...locks, ...purge, ...queue, ...retention }))
 const NAMES = new Map([...SCHEMAS].map(([name, schema]) => [schema as unknown, name]))
 
 export function nameOf(schema: z.ZodType): string {

@@ -2,6 +2,7 @@
 // node builds its store again: from its log, or from another node.
 
 import { expect, test } from 'vitest'
+import { StateDamagedError } from '../../../raft/ports.ts'
 import { CALM_PLAN } from '../../simulation/faults/swarm.ts'
 import { simulated } from '../../simulation/index.ts'
 
@@ -61,4 +62,27 @@ test('a follower that has replayed its log takes a checkpoint without a new entr
   await cluster.run(100)
 
   expect(machine.recordedIndex).toBe(machine.appliedIndex)
+})
+
+test('a log is not erased behind the checkpoint of a store that was given up', async () => {
+  const cluster = await simulated({ seed: 1, plan: { keepEntries: WHOLE_LOG } })
+  for (let i = 0; i < 5; i++) await cluster.publish('n1', 'orders', `o-${i}`)
+  await cluster.converged()
+  const [id] = cluster.others(cluster.leader())
+  await cluster.checkpoint(id)
+  await cluster.run(100)
+  const { replica } = cluster.node(id).running
+  const erase = async () => {
+    const [erased] = await Promise.all([replica.eraseLogThrough(3), cluster.run(100)])
+    return [erased, replica.glance().firstIndex]
+  }
+
+  replica.stateDamaged(new StateDamagedError('for the test'))
+  expect(await erase()).toEqual(['refused', 1])
+  await cluster.converged()
+  expect(await erase()).toEqual(['needsCheckpoint', 1])
+  await cluster.checkpoint(id)
+  await cluster.run(100)
+
+  expect(await erase()).toEqual(['erased', 4])
 })

@@ -78,7 +78,10 @@ export class Forgetting implements Observer {
   /** What each node has purged: the version of its cuts. */
   readonly #purged = new WeakMap<Group, number>()
   /** By position. `atMs`: when it was received. */
-  readonly #events = new Map<number, { readonly shown: ShownEvent; readonly atMs: number; readonly stampMs: number }>()
+  readonly #events = new Map<
+    number,
+    { readonly shown: ShownEvent; readonly atMs: number; readonly stampMs: number }
+  >()
   readonly #byId = new Map<string, ShownEvent>()
   readonly #rulesLast: boolean
   readonly #hasLogs: boolean

@@ -4,7 +4,11 @@ import { SekaliError } from '../../../client/errors.ts'
 import { LogErasing } from '../../../node/background/log-erasing.ts'
 import type { Group } from '../../../node/group/group.ts'
 import { receivedAtMsOf } from '../../../node/machine/formats/command.ts'
-import { CONFLICT, type EntryOutcome, type EntryResult } from '../../../node/machine/formats/results.ts'
+import {
+  CONFLICT,
+  type EntryOutcome,
+  type EntryResult,
+} from '../../../node/machine/formats/results.ts'
 import { Refusal } from '../../../node/machine/records/contract.ts'
 import type { Entry, Index } from '../../../raft/core/types.ts'
 import { broken } from '../checks/broken.ts'
@@ -61,11 +65,15 @@ export class LogErasures implements Observer {
     for (const [place, { index }] of entries.entries()) {
       const result = results[place]
       if (result === null) continue
-      if (Array.isArray(result) || this.#hasEarlyConflict(entries[place]!, result)) this.#doubtful.add(index)
+      if (Array.isArray(result) || this.#hasEarlyConflict(entries[place]!, result))
+        this.#doubtful.add(index)
       const outcomes = Array.isArray(result)
         ? result.map((answered) => (answered instanceof Refusal ? null : answered.outcome))
         : [result]
-      this.#positions.set(index, outcomes.flatMap((outcome) => [...(outcome?.positions ?? [])]))
+      this.#positions.set(
+        index,
+        outcomes.flatMap((outcome) => [...(outcome?.positions ?? [])]),
+      )
     }
   }
 

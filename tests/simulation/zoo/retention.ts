@@ -4,14 +4,48 @@
 // a step of the purge goes on while the store is emptied (purge.test.ts), and a step of a deletion is
 // not durable before the next (deletion.test.ts).
 
-import { node, type Plant } from './plant.ts'
+import { node, type Plant, raft } from './plant.ts'
 
 const forgetting = (...plant: Parameters<typeof node>): Plant => ({
   ...node(...plant),
   scenario: 'forgetting',
 })
 
+const erasing = (plant: Plant): Plant => ({ ...plant, scenario: 'erased-logs' })
+
 export const RETENTION: readonly Plant[] = [
+  erasing(
+    node(
+      'machine/purge/log-search.ts',
+      'the log keeps all but the first forgotten event of a step',
+      'events.findLast(isForgotten)',
+      'events.find(isForgotten)',
+    ),
+  ),
+  erasing(
+    node(
+      'machine/purge/log-search.ts',
+      'the log keeps an event whose id has expired',
+      'return mayHaveExpired(event, searched) || erasedTopics',
+      'return erasedTopics',
+    ),
+  ),
+  erasing(
+    node(
+      'background/log-erasing.ts',
+      'a rule erases the recent log, too',
+      'else if (await this.#erase(pass))',
+      'else if (await this.#erase({ ...pass, found: pass.index }))',
+    ),
+  ),
+  erasing(
+    raft(
+      'replica.ts',
+      'an erasure that the checkpoint does not cover counts as done',
+      "this.glance().firstIndex > index ? 'erased' : 'needsCheckpoint'",
+      "'erased'",
+    ),
+  ),
   forgetting(
     'capabilities/retention/votes.ts',
     'one clock decides how old events are',

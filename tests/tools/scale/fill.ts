@@ -52,8 +52,9 @@ export async function stepOf(store, work, shouldRest) {
   }
 }
 
+/** It includes what goes to sockets. `write_bytes` counts each page that is dirtied, which can be 30 times more. */
 const writtenBytesOf = (pid) =>
-  Number(/^write_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))[1])
+  Number(/^wchar: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))[1])
 
 export async function rest(store) {
   let bytes = null

@@ -3,6 +3,8 @@
 // messages themselves stay, so all counts are as they were.
 
 import { setImmediate } from 'node:timers/promises'
+import { nextPart } from '../../../machine/images.ts'
+import type { RecordLine } from '../../../machine/records/record-store.ts'
 import type { EventReader } from '../../events/index.ts'
 import {
   type BundleRecord,
@@ -22,6 +24,7 @@ import { isExpiry } from '../replicated/queue-machine.ts'
 type Reader = Pick<EventReader, 'at'>
 
 const HEAD = '["queue",'
+const BYTES_A_TURN = 256 * 1024
 const KEPT = Uint8Array.of(1)
 
 /**
@@ -40,6 +43,25 @@ export async function withoutQuotes(
     }
     return cleaned
   }
+}
+
+/** `all`: the records of all capabilities. */
+export async function quotesForgotten(
+  all: readonly RecordLine[],
+  events: Reader,
+): Promise<boolean> {
+  const lists: string[][] = []
+  for (let at = 0; at < all.length; await setImmediate()) {
+    const lines = nextPart(all, at, BYTES_A_TURN)
+    lists.push(lines.filter((line) => line.startsWith(HEAD)))
+    at += lines.length
+  }
+  const clean = await withoutQuotes(lists.flat(), events)
+  for (const lines of lists) {
+    if ((await clean(lines)).some((line, place) => line !== lines[place])) return true
+    await setImmediate()
+  }
+  return false
 }
 
 async function lanesWithKeptEvents(lines: Iterable<string>, events: Reader): Promise<Set<number>> {

@@ -1,10 +1,10 @@
 // Retention over HTTP: rules, requests to forget, and what readers and workers then see.
 
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { unpackedText } from '../../../unpacked.ts'
+import { filesWith } from '../../../unpacked.ts'
 import { startNode, startNodes, type TestNode, turnsUntil } from '../../harness.ts'
 import {
   changeRule,
@@ -260,8 +260,7 @@ test('the ordering key of a message that was done leaves the files after a rule 
   const directory = mkdtempSync(join(tmpdir(), 'sekali-key-'))
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }))
   const node = await startNode({ directory })
-  const hasKey = () =>
-    readdirSync(directory).some((name) => unpackedText(join(directory, name)).includes('SECRET'))
+  const hasKey = () => filesWith(directory, 'SECRET').length > 0
   await useNewestFormat([node])
   await send(node, 'PUT', '/queue/groups', { topic: 'people', order: 'source' })
   await node.publish({ topic: 'people', event_id: 'a', source: 'SECRET', payload: {} })
@@ -289,8 +288,7 @@ test('the reason of a dead letter leaves the files with its event', async () => 
   const directory = mkdtempSync(join(tmpdir(), 'sekali-reason-'))
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }))
   const node = await startNode({ directory })
-  const hasReason = () =>
-    readdirSync(directory).some((name) => unpackedText(join(directory, name)).includes('SECRET'))
+  const hasReason = () => filesWith(directory, 'SECRET').length > 0
   await useNewestFormat([node])
   await publish(node, 'people', 'a')
   const { token } = (await send(node, 'POST', '/queue/consume', { topic: 'people' })).body

@@ -1,6 +1,6 @@
 // Segments spare reads, leave nothing of forgotten values, and may be missing or damaged.
 
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -10,7 +10,7 @@ import { CheckedStore } from '../../../../node/leveldb/checked-store.ts'
 import { openLevel } from '../../../../node/leveldb/open-level.ts'
 import { Segments } from '../../../../node/machine/columns/segments.ts'
 import { EventGroups } from '../../../../node/machine/formats/event-groups.ts'
-import { unpackedText } from '../../../unpacked.ts'
+import { filesWith } from '../../../unpacked.ts'
 import { ForgettingNode } from '../events/forgetting-node.ts'
 import { JournalStore } from '../events/journal-store.ts'
 import { storedSegments, wrongSegments } from './wrong-segments.ts'
@@ -247,10 +247,7 @@ test.each(['erased', 'erased after a restart', 'expired', 'sent again as a tombs
       '91C04D5FA',
       ...[dictionary, parts[0], ...parts.slice(-3, -1)].map((part) => part.toString('latin1')),
     ]
-    const onDisk = () => {
-      const files = readdirSync(directory).map((file) => path.join(directory, file))
-      return traces.filter((trace) => files.some((file) => unpackedText(file).includes(trace)))
-    }
+    const onDisk = () => traces.filter((trace) => filesWith(directory, trace).length > 0)
     if (how.endsWith('restart'))
       node = await ForgettingNode.open(node.store, await node.record(), node.log, OPTIONS)
     const forgets = how.endsWith('tombstone') ? await filled() : node

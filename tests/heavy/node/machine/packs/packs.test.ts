@@ -15,7 +15,7 @@ import { Packs } from '../../../../../node/machine/packs/packs.ts'
 import { ZSTD_IN_PLACE, ZSTD_IN_THREADS } from '../../../../../node/machine/packs/zstd.ts'
 import { ForgettingNode } from '../../../../node/machine/events/forgetting-node.ts'
 import { JournalStore } from '../../../../node/machine/events/journal-store.ts'
-import { unpackedText, unpacking } from '../../../../unpacked.ts'
+import { filesWith, unpacking } from '../../../../unpacked.ts'
 
 const OPTIONS = { blockPositions: 10, packedAtOnceBytes: Number.POSITIVE_INFINITY }
 /** Two groups are enough. */
@@ -67,7 +67,11 @@ async function onDisk(events?, options = OPTIONS) {
   await database.compact({})
   const files = () => readdirSync(directory).map((name) => path.join(directory, name))
   const data = () => files().filter((file) => /\.(ldb|log)$/.test(file))
-  return { node, files, bytes: () => data().reduce((sum, file) => sum + statSync(file).size, 0) }
+  return {
+    node,
+    directory,
+    bytes: () => data().reduce((sum, file) => sum + statSync(file).size, 0),
+  }
 }
 
 test.each([
@@ -137,9 +141,9 @@ test('nothing is packed or indexed while a rollback is possible', async () => {
 test.each(['erased', 'expired'])(
   'an event that is %s stays in its pack until the purge, and is in no file afterwards',
   async (how) => {
-    const { node, files } = await onDisk()
+    const { node, directory } = await onDisk()
     await pack(node)
-    const isOnDisk = () => files().some((file) => unpackedText(file).includes('TOP-SECRET'))
+    const isOnDisk = () => filesWith(directory, 'TOP-SECRET').length > 0
     await (how === 'erased' ? node.ask(ERASE) : node.forgetIds('people', SECRET_AT))
     await node.store.compact({})
     expect(isOnDisk()).toBe(true)
@@ -197,8 +201,8 @@ test('a write whose packing fails stores its groups plain', async () => {
 })
 
 test('an erased event that was packed before its write is in no file after the purge', async () => {
-  const { node, files } = await onDisk(undefined, AT_ONCE)
-  const isOnDisk = () => files().some((file) => unpackedText(file).includes('TOP-SECRET'))
+  const { node, directory } = await onDisk(undefined, AT_ONCE)
+  const isOnDisk = () => filesWith(directory, 'TOP-SECRET').length > 0
   await pack(node)
   await node.ask(ERASE)
   expect(isOnDisk()).toBe(true)
