@@ -49,7 +49,14 @@ export const SMALL: Readonly<Record<string, Readonly<Record<string, string | num
   'node/machine/purge/sweep.ts': { PART_KEYS: 100 },
   'node/background/disk-space.ts': { CHECK_EVERY_MS: 250 },
   'node/group/format-upgrade.ts': { KNOWN_FOR_MS: 1_000 },
-  'node/background/purging.ts': { LOOK_EVERY_MS: 400, RECORDED_SOON_MS: 20 },
+  'node/background/purging.ts': { LOOK_EVERY_MS: 400, RECORDED_SOON_MS: 20, MINUTE_MS: 100 },
+  'node/background/log-erasing.ts': {
+    LOOK_EVERY_MS: 200,
+    AFTER_ERASURE_MS: 1_000,
+    AFTER_ANY_ENTRY_MS: 3_000,
+    STEP_BYTES: 16_384,
+    RECORDED_SOON_MS: 20,
+  },
   // Larger instead: the thread for large bodies would take a second to start.
   'node/front/admission/reading.ts': { READ_HERE_BYTES_MAX: 1_048_576 },
   'node/leveldb/open-level.ts': { WRITE_BUFFER_BYTES: 131_072 },

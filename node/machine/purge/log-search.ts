@@ -1,7 +1,7 @@
 // Finds the entries of the Raft log that have forgotten content.
 //
 // An entry does not know the positions of its events, and a retry has the content of an event from an older one.
-// So each id is looked up, and its event is read back. That also verifies the stored copy before the log's is erased.
+// So each event is found by its id, and read back. That also verifies the stored copy before the log's is erased.
 
 import type { Entry, Index } from '../../../raft/core/types.ts'
 import type { SortedStore } from '../../leveldb/sorted-store.ts'
@@ -23,6 +23,8 @@ import type { AddressedOp } from '../records/contract.ts'
 
 /** A long lookup would delay the writes (node/machine/README.md, "Old versions of a key"). */
 const IDS_AT_ONCE = 500
+/** So many ids of a step are looked up, to find where its events are stored. */
+const SAMPLES = 8
 
 export interface Searched {
   readonly store: SortedStore
@@ -52,14 +54,65 @@ export async function lastWithForgotten(
   entries: readonly Entry[],
   searched: Searched,
 ): Promise<Index> {
-  const { events, quotes, found: unnamed } = contentOf(entries, searched)
-  const positions = await positionsOf(events, searched)
-  const named = [...positions.filter((at) => at !== null), ...quotes.map(([, at]) => at)]
-  const kept = await keptAt(named, searched)
-  const erasedTopics = await erasedAmong(
-    events.filter((_, place) => positions[place] === null),
+  const { events, quotes, found } = contentOf(entries, searched)
+  const kept = await keptAt(
+    quotes.map(([, position]) => position),
     searched,
   )
+  const quote = quotes.findLast(([, position]) => position <= searched.last && !kept.has(position))
+  const bytes = entries.reduce((sum, { data }) => sum + data.length, 0)
+  const near = await keptNear(events, bytes, searched)
+  const open = events.filter((event) => near.get(textOf(event.key)) !== event.fingerprint)
+  let event: Logged | undefined
+  while (open.length > 0 && event === undefined)
+    event = await lastForgotten(open.splice(-IDS_AT_ONCE), searched)
+  return Math.max(found, quote?.[0] ?? 0, event?.index ?? 0)
+}
+
+/**
+ * The fingerprints of the kept events around those of the log, by their ids. Most events of the log are stored in
+ * a row, and one read of that row is far cheaper than a lookup of each id.
+ */
+async function keptNear(
+  events: readonly Logged[],
+  loggedBytes: number,
+  searched: Searched,
+): Promise<Map<string, number>> {
+  const { store, cuts, last } = searched
+  const stride = Math.ceil(events.length / SAMPLES)
+  const samples = events.filter((_, place) => (events.length - 1 - place) % stride === 0)
+  const newest = Math.max(0, ...(await positionsOf(samples, searched)).map((at) => at ?? 0))
+  const near = new Map<string, number>()
+  if (newest === 0) return near
+  const [from, to] = [Math.max(1, newest - events.length + 1), Math.min(last, newest + stride)]
+  let bytes = 0
+  for await (const { firstPosition, cursor } of new EventGroups(store).all({
+    from,
+    to,
+    descending: true,
+  })) {
+    while (cursor.next()) {
+      if (isKept(cursor, firstPosition, cuts))
+        near.set(textOf(idKeyOf(cursor)), copyAt(cursor).fingerprint)
+    }
+    // Retries can point at much larger events.
+    bytes += cursor.bytes.length
+    if (bytes > 2 * loggedBytes) break
+  }
+  return near
+}
+
+async function lastForgotten(
+  events: readonly Logged[],
+  searched: Searched,
+): Promise<Logged | undefined> {
+  const positions = await positionsOf(events, searched)
+  const kept = await keptAt(
+    positions.filter((position) => position !== null),
+    searched,
+  )
+  const unknown = events.filter((_, place) => positions[place] === null)
+  const erasedTopics = await erasedAmong(unknown, searched)
   const isForgotten = (event: Logged, place: number): boolean => {
     const position = positions[place]!
     // Without an id, it has expired or its request was refused.
@@ -69,8 +122,7 @@ export async function lastWithForgotten(
       stored === undefined || (isEarlierEvent(event, stored) && mayHaveExpired(event, searched))
     )
   }
-  const quote = quotes.findLast(([, position]) => position <= searched.last && !kept.has(position))
-  return Math.max(unnamed, quote?.[0] ?? 0, events.findLast(isForgotten)?.index ?? 0)
+  return events.findLast(isForgotten)
 }
 
 function contentOf(entries: readonly Entry[], { quotedBy }: Searched) {
@@ -99,12 +151,8 @@ async function positionsOf(
   events: readonly Logged[],
   { store, last }: Searched,
 ): Promise<(number | null)[]> {
-  const positions: (number | null)[] = []
-  for (let from = 0; from < events.length; from += IDS_AT_ONCE) {
-    for (const all of await positionsOfIds(store, events.slice(from, from + IDS_AT_ONCE)))
-      positions.push(all.find((position) => position <= last) ?? null)
-  }
-  return positions
+  const found = events.length === 0 ? [] : await positionsOfIds(store, events)
+  return found.map((all) => all.find((position) => position <= last) ?? null)
 }
 
 /** By position, those of these events that are not forgotten. */
@@ -118,7 +166,7 @@ async function keptAt(
   for await (const { firstPosition, cursor } of new EventGroups(store).at(ascending)) {
     while (cursor.next()) {
       const position = firstPosition + cursor.seen - 1
-      if (wanted.has(position) && !cursor.isStripped && !cuts.has(topicAt(cursor), position))
+      if (wanted.has(position) && isKept(cursor, firstPosition, cuts))
         kept.set(position, copyAt(cursor))
     }
   }
@@ -138,6 +186,11 @@ const mayHaveExpired = ({ topic, isCloudEvent }: Logged, { cuts: { ids } }: Sear
 /** Its id has come again with other content. A conflict is younger than the stored event instead. */
 const isEarlierEvent = (logged: Copy, stored: Copy): boolean =>
   logged.fingerprint !== stored.fingerprint && logged.receivedAtMs < stored.receivedAtMs
+
+const isKept = (cursor: EventCursor, firstPosition: number, cuts: Cuts): boolean =>
+  !cursor.isStripped && !cuts.has(topicAt(cursor), firstPosition + cursor.seen - 1)
+
+const textOf = (key: Uint8Array): string => Buffer.from(key).toString('latin1')
 
 const topicAt = (cursor: EventCursor): string => cursor.text(cursor.topicAt, cursor.eventIdAt)
 

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest'
 import { hasEnded, leftAt } from '../../../../cluster/commands/forget/wait.ts'
 import { PurgeReports } from '../../../../node/capabilities/retention/purge-reports.ts'
 import { startNode } from '../../harness.ts'
+import { publish, send } from './tools.ts'
 
 function member(nodeId: string, clock: { nowMs: number }) {
   const files = { clean: 0, hurried: 0, copies: [] }
@@ -48,7 +49,8 @@ test('a peer is done only when it has been asked, has got as far, and is still h
 
 test('the route asks about all that is applied, and refuses an index beyond the log', async () => {
   const node = await startNode()
-  const ask = (body) => node.post('/purge', body)
+  await publish(node, 'orders', 'o-1')
+  const ask = (body) => send(node, 'POST', '/purge', body)
 
   const { body } = await ask({})
 

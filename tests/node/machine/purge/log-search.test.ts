@@ -1,6 +1,6 @@
 // Which entry of the Raft log is the last one with forgotten content.
 
-import { beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test, vi } from 'vitest'
 import { queue } from '../../../../node/capabilities/queue/index.ts'
 import { retention } from '../../../../node/capabilities/retention/index.ts'
 import { encodeRequests } from '../../../../node/machine/formats/entry.ts'
@@ -77,6 +77,19 @@ test.each([
     expect(await last(isForErasure)).toBe(index)
   },
 )
+
+test('it looks up only a few ids of events that are stored in a row', async () => {
+  await eraseB()
+  await node.publish(
+    ...Array.from({ length: 10 }, (_, entry) =>
+      Array.from({ length: 50 }, (_, id) => event('a', `${entry}-${id}`)),
+    ),
+  )
+  const lookups = vi.spyOn(node.store, 'getMany')
+
+  expect(await last()).toBe(3)
+  expect(lookups.mock.calls.flatMap(([keys]) => keys).length).toBeLessThan(30)
+})
 
 test('it fails if the store has lost an event that the log still has', async () => {
   await eraseB()
