@@ -71,7 +71,7 @@ export class Rebuild {
     return !this.isUnderWay && index > this.#replayedTo + 1
   }
 
-  /** Whether the log's checkpoint describes an intact state, so that a start needs no entry before it. */
+  /** Whether the log's checkpoint is of an intact state, so that a start needs no earlier entry. */
   get backing(): 'backed' | 'needsCheckpoint' | 'damaged' {
     if (this.#state.name !== 'whole') return 'damaged'
     return this.#sinceReplay === null ? 'backed' : 'needsCheckpoint'

@@ -296,7 +296,7 @@ export class Replica<Result> {
     return this.#options.log.read(from, to, bytesMax)
   }
 
-  /** Takes the entries up to `index` out of all files of the log (raft/README.md, "Erasing the log"). */
+  /** Takes the entries up to `index` out of all files (raft/README.md, "Erasing the log"). */
   async eraseLogThrough(index: Index): Promise<'erased' | 'needsCheckpoint' | 'refused'> {
     const { log, isRescue, isStateDisputed } = this.#options
     const { backing } = this.#rebuild

@@ -1,6 +1,7 @@
-// Takes the first entries out of a closed segment, and makes it the oldest one (raft/README.md, "Erasing the log").
+// Takes the first entries out of a closed segment, and makes it the oldest one (raft/README.md,
+// "Erasing the log").
 //
-// Every record keeps its offset and its length, so the next segment and the index in memory stay valid.
+// Every record keeps its place, so the next segment and the index in memory stay valid.
 
 import { join } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
@@ -15,13 +16,16 @@ import { PREAMBLE_BYTES, type SegmentOptions } from './segment.ts'
 export const ERASING_FILE = 'erasing.tmp'
 const RECORDS_A_TURN = 2_000
 
-/** `last` is the last entry to go. Its record is the first one with its index from `anchorOffset` on. */
+/** `last` is the last entry to go. Its record is the first with its index from `anchorOffset` on. */
 export interface Erased {
   readonly last: EntryId
   readonly anchorOffset: number
 }
 
-/** A crash leaves the old segment or the new one. The new one names no predecessor, so a start deletes older ones. */
+/**
+ * A crash leaves the old segment or the new one. The new one names no predecessor, so a start
+ * deletes the older ones.
+ */
 export async function eraseInSegment(
   { files, directory, fsync }: SegmentOptions,
   segment: ClosedSegment,
@@ -42,7 +46,7 @@ export async function eraseInSegment(
   if (fsync) await syncDirectory(files, directory)
 }
 
-/** An earlier record with a higher index was overwritten, so it goes, too. Returns false if it meets damage. */
+/** An earlier record with a higher index was overwritten, and goes, too. False if it is damaged. */
 async function blank(bytes: Buffer, { name }: ClosedSegment, erased: Erased): Promise<boolean> {
   const { last, anchorOffset } = erased
   for (let [offset, count] = [PREAMBLE_BYTES, 1]; ; count++) {

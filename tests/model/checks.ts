@@ -272,14 +272,15 @@ export async function checkRest(model: Model, world: World): Promise<void> {
         soon(!event, event && described(event))
       })
     for (const node of nodes) {
-      await world.eventually('forgotten content leaves the database', async () => {
-        const state = path.join(node.directory, 'state')
-        const trace = traceIn(
-          readdirSync(state).map((name) => path.join(state, name)),
-          gone,
-        )
-        soon(trace === null, trace)
-      })
+      for (const part of ['state', 'log'])
+        await world.eventually(`forgotten content leaves DATA_DIR/${part}`, async () => {
+          const directory = path.join(node.directory, part)
+          const trace = traceIn(
+            readdirSync(directory).map((name) => path.join(directory, name)),
+            gone,
+          )
+          soon(trace === null, trace)
+        })
       await world.eventually('background work comes to rest', async () => {
         for (const name of ['retention_unpurged_erasures', 'background_errors_total'])
           soon(

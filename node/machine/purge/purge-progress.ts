@@ -11,7 +11,8 @@ import { PURGED_KEY, UNCOMPACTED_KEY } from '../formats/keys.ts'
 
 /**
  * While clients publish, each compaction first rewrites about 40 MB of new data. So events that are this
- * close to each other share one.
+ * close to each other share one. A quiet node gains nothing from less either: a table of an upper level spans
+ * about 20 MB of the next, and a compaction of one key rewrites them all.
  */
 const COMPACTED_TOGETHER_DISTANCE = 100_000
 

@@ -228,10 +228,14 @@ export class Purge {
 
   /** Makes the ranges ready for their compaction, and returns them. */
   async toCompact(): Promise<readonly KeyRange[]> {
-    const ranges = this.#progress.uncompacted.flatMap(([from, to]) => [
+    const { uncompacted } = this.#progress
+    const ranges = uncompacted.flatMap(([from, to]) => [
       this.#packs.keysOf(from, to),
-      ...this.#segments.keysOf(from, to),
+      ...this.#segments.keysOf(from, to).slice(1),
     ])
+    // The heads of all segments lie in a few tables, so they share one compaction.
+    const ends = uncompacted.flat().sort((one, other) => one - other)
+    if (ends.length > 0) ranges.push(this.#segments.keysOf(ends[0]!, ends.at(-1))[0]!)
     await prepareCompaction(this.#store, ranges)
     return ranges
   }
