@@ -332,8 +332,8 @@ export class Maintenance {
     if (dueAt !== null && hasForgotten()) {
       if (recordedIndex() < dueAt) return 'checkpoint'
       await this.#compactPurged(IMAGE_KEYS)
-      this.#images.dueAt = null
     }
+    this.#images.dueAt = null
     this.#round = { index: journal.purge.purgedIndex, acceptedBytes: journal.acceptedBytes }
     return 'done'
   }

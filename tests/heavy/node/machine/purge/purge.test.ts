@@ -88,6 +88,22 @@ test('strips only what is forgotten, and the ids stay with their fingerprints', 
   expect(node.machine.stats().conflicts).toBe(1)
 })
 
+test('a rule that forgets little can wait, unlike an erasure, and only that holds the clean index back', async () => {
+  const { maintenance } = node.machine
+  const state = () => [maintenance.purgeNeed(), maintenance.cleanIndex === node.log.length]
+  await node.raise()
+  await node.purge()
+
+  await node.forgetIds('a', 1, 0)
+  expect(state()).toEqual(['little', true])
+  await node.ask({ type: 'erase', erasure: { topic: 'c', from: 0, to: 5 } })
+  expect(state()).toEqual(['erased', false])
+  await node.forgetIds('a', 4, 0)
+  expect(state()).toEqual(['much', false])
+  await node.purge()
+  expect(state()).toEqual(['little', true])
+})
+
 test('waits for a checkpoint that knows what is forgotten', async () => {
   await node.record()
   await node.ask({ type: 'forgetEvents', positions: [2] })
