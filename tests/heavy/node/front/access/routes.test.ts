@@ -42,7 +42,7 @@ async function restrictedNode(): Promise<TestNode> {
 }
 
 /** Their examples name nothing that a right could be missing for: a token that nobody holds is of no resource. */
-const NAMES_NOTHING: readonly string[] = ['POST /locks/renew', 'POST /queue/extend']
+const NAMES_NOTHING: readonly string[] = ['POST /locks/renew', 'POST /purge', 'POST /queue/extend']
 
 /** One right alone is not enough for it; tests/node/capabilities/backup/routes.test.ts has its own clients. */
 const NEEDS_TWO: readonly string[] = ['GET /backup']
