@@ -15,7 +15,7 @@ const LOOK_EVERY_MS = 1_000
 const AFTER_ERASURE_MS = 90_000
 /** For rules, and for retries of events that are erased already. */
 const AFTER_ANY_ENTRY_MS = 20 * 60_000
-/** Between two passes that somebody waits for. Each may write two segments. */
+/** After a refusal, and between two passes that somebody waits for. Each may write two segments. */
 const PAUSE_MS_MIN = 10_000
 const STEP_BYTES = 256 * 1024
 const RECORDED_SOON_MS = 200
@@ -127,7 +127,7 @@ export class LogErasing implements Job {
     if (isInLog) await machine.verifyImages()
     const erased = await replica.eraseLogThrough(found)
     if (erased === 'needsCheckpoint') await replica.checkpoint()
-    if (erased === 'refused') this.#startMs = monotonicMs() + LOOK_EVERY_MS
+    if (erased === 'refused') this.#startMs = monotonicMs() + PAUSE_MS_MIN
     return erased === 'erased'
   }
 

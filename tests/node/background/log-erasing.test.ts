@@ -95,9 +95,9 @@ test('it takes a checkpoint if the replica needs one, and tries again after a re
   const { state, job, run } = world(1)
   state.answers = ['needsCheckpoint', 'refused', 'refused']
 
-  await run(100)
+  await run(120)
 
-  expect([state.erased, state.checkpoints, job.cleanIndex]).toEqual([[[4, 92]], 1, 10])
+  expect([state.erased, state.checkpoints, job.cleanIndex]).toEqual([[[4, 110]], 1, 10])
 })
 
 test.each([

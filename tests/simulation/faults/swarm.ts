@@ -239,7 +239,7 @@ const SCENARIO_LIMITS: Partial<Record<Scenario, Overrides>> = {
   forgetting: { forgets: true },
   'lasting-rules': { forgets: 'by lasting rules' },
   'erased-logs': ERASED_LOGS,
-  'erased-logs-and-laggards': { ...ERASED_LOGS, queueWorkers: 3 },
+  'erased-logs-and-laggards': ERASED_LOGS,
   'erased-logs-on-full-disks': ERASED_LOGS,
   'packing-without-power': { packs: true },
   'quick-duplicates': { quickDuplicates: true, forgets: true, lockClients: 2, thinkUs: 100 * MS },

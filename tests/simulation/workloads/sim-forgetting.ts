@@ -167,6 +167,8 @@ export class Forgetting implements Observer {
     }
     const own = this.#nodes.find(({ id }) => id === node.id)!
     for (const [scope, to] of own.running?.machine.cuts.all() ?? []) this.#cuts.move(scope, to)
+    for (const [position] of own.running?.machine.cuts.singleAfter(0) ?? [])
+      this.#singles.add(position)
     this.#checkAges(own)
     this.#checkKept(own)
     this.#checkRemovedCuts(own, entries)
@@ -236,8 +238,11 @@ export class Forgetting implements Observer {
   /** Some node has forgotten this event. */
   isForgotten(position: number): boolean {
     const { topic } = this.#events.get(position)!.shown
-    return position <= this.#cuts.upTo(topic) || Number.isFinite(this.#erasedAt(topic, position))
+    if (position <= this.#cuts.upTo(topic) || this.#singles.has(position)) return true
+    return Number.isFinite(this.#erasedAt(topic, position))
   }
+  /** Erased in log format 2. */
+  readonly #singles = new Set<number>()
 
   /** Its `received_at`, also from a wrong clock. */
   stampOf(position: number): number {
