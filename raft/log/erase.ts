@@ -16,7 +16,7 @@ import { PREAMBLE_BYTES, type SegmentOptions } from './segment.ts'
 export const ERASING_FILE = 'erasing.tmp'
 const RECORDS_A_TURN = 2_000
 
-/** `last` is the last entry to go. Its record is the first with its index from `anchorOffset` on. */
+/** `last` is the last entry to go. It is the first record with its index from `anchorOffset`. */
 export interface Erased {
   readonly last: EntryId
   readonly anchorOffset: number
