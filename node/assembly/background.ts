@@ -7,19 +7,23 @@ import { watchDirectory } from '../background/data-directory.ts'
 import { type DiskReserve, watchDiskSpace } from '../background/disk-space.ts'
 import type { JobReport } from '../background/job-health.ts'
 import { jobsOf } from '../background/jobs.ts'
+import { LogErasing } from '../background/log-erasing.ts'
 import { Load } from '../background/pace.ts'
 import { Scheduler } from '../background/scheduler.ts'
 import { openScrubMark } from '../background/scrub-mark.ts'
 import { Upkeep } from '../background/upkeep.ts'
 import { ENTRY } from '../data-dir/entries.ts'
+import type { PurgeControl } from '../front/api.ts'
 import { afterRealTime } from '../group/ticker.ts'
 import type { Assembly } from './assembly.ts'
 import type { Member } from './member.ts'
+import { purgeControl } from './purge-control.ts'
 import type { Storage } from './storage.ts'
 
 export interface Background {
   readonly upkeep: Upkeep
   readonly reports: JobReport[]
+  readonly purge: PurgeControl
   readonly start: () => void
   readonly diskReserveBytes: number
 }
@@ -69,7 +73,8 @@ export async function openBackground(
   const checkpoint = () => replica.checkpoint()
   const lastPosition = (): number => machine.stats().lastPosition
   const options = { ...shared, checkpoint, disk: disk.reserve, pendingBytes, lastPosition }
-  const jobs = [upkeep, ...jobsOf(options)]
+  const logErasing = new LogErasing({ ...options, replica })
+  const jobs = [upkeep, ...jobsOf(options), logErasing]
   const scheduler = new Scheduler(jobs, { load, lastPosition, monotonicMs, after: afterRealTime })
   defer(() => scheduler.stop())
   backend.throttle.ownPressure = () => scheduler.pressure
@@ -78,5 +83,6 @@ export async function openBackground(
     scheduler.start()
   }
   const reports = jobs.map(({ health }) => health)
-  return { upkeep, reports, start, diskReserveBytes: disk.reserve.bytes }
+  const purge = purgeControl({ machine, logErasing, directory, monotonicMs })
+  return { upkeep, reports, purge, start, diskReserveBytes: disk.reserve.bytes }
 }
