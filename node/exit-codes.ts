@@ -42,7 +42,7 @@ const ADVICE: Readonly<Record<number, string>> = {
     'DATA_DIR must be a folder that this user may write to, on a disk with free space.',
   [EXIT.addressInUse]: 'Stop the other program, or choose another port.',
   [EXIT.lastCopyDamaged]:
-    'Its files were left as they are. Keep them, and restore a backup into an empty DATA_DIR (RESTORE_FROM). First start it with RESCUE=on, and save what can be read with `sekali backup --local`.',
+    'Its files were left as they are. Keep them, and restore a backup into an empty DATA_DIR (RESTORE_FROM). First start it with RESCUE=on, with RESCUE_FROM set to the newest backup if you have one, and save what can be read with `sekali backup --local`.',
   [EXIT.diskFull]:
     'Free some space on the disk of DATA_DIR. The next start then recovers by itself.',
   [EXIT.addressMissing]:

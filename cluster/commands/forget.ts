@@ -26,8 +26,10 @@ async function main(values: ValuesOf<'forget'>): Promise<number> {
     return 0
   }
   await inEachShard({ ...values, topic: request.topic }, inShard, PAYLOADS_AS_TEXT)
+  // Without a match, an earlier run may have been interrupted while it waited.
+  if (values.wait && (await inEachShard({ ...values, topic: request.topic }, waitForPurge)) !== 0)
+    return 1
   if (!hasMatched) return 1
-  if (values.wait) return inEachShard({ ...values, topic: request.topic }, waitForPurge)
   if (!values.yes && request.type !== 'event')
     say('Nothing has changed. Add --yes to forget for good.')
   return 0

@@ -1,6 +1,7 @@
 // An erasure reaches every file of real nodes, and the log that it has cut still serves all that a compacted log does.
 
 import { execFile } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -194,3 +195,45 @@ test.runIf(IS_FULL)(
     await expect.poll(() => holders(cluster), { timeout: 300_000, interval: 2_000 }).toEqual([])
   },
 )
+
+test('--wait covers the source of a job that was finished after its erasure, and a late reason', async ({
+  newCluster,
+}) => {
+  const cluster = await newCluster({ count: 1 })
+  const node = nodeOf(cluster, 'n1')
+  const headers = { 'content-type': 'application/json' }
+  const body = JSON.stringify({ topic: 'mails', order: 'source' })
+  await fetch(`${node.url}/queue/groups`, { method: 'PUT', headers, body })
+  await node.post('/publish', [{ topic: 'mails', event_id: '1', source: ADDRESS }, ana])
+  const keyed = await node.post('/queue/consume', { topic: 'mails', visibility_timeout_sec: 600 })
+  const plain = await node.post('/queue/consume', { topic: ana.topic, visibility_timeout_sec: 600 })
+  await node.post('/forget', { topic: '**' })
+  const metrics = async () => (await fetch(`${node.url}/metrics`)).text()
+  await until('the store is purged', async () => /unpurged_erasures 0$/m.test(await metrics()))
+
+  await node.post('/queue/ack', { topic: 'mails', token: keyed.token })
+  await node.post('/queue/nack', { topic: ana.topic, token: plain.token, reason: ADDRESS })
+
+  expect([(await forget(node.url, '--wait')).code, holders(cluster)]).toEqual([0, []])
+})
+
+test('--wait covers an event that a rule has hidden, and not purged yet', async ({
+  newCluster,
+}) => {
+  const cluster = await newCluster({ count: 1 })
+  const node = nodeOf(cluster, 'n1')
+  const filler = (topic: string, id: number) => ({
+    ...{ topic, event_id: `${id}` },
+    payload: { text: randomBytes(300_000).toString('base64') },
+  })
+  await node.post('/publish', ana)
+  for (let id = 0; id < 24; id += 1)
+    await node.post('/publish', filler(id < 4 ? ana.topic : 'other', id))
+  await node.post('/retention/change', { topic: ana.topic, max_bytes: 1024 * 1024 })
+  const url = `${node.url}/events/${ana.topic}/${ana.event_id}`
+  await until('the rule hides it', async () => (await fetch(url)).status === 410)
+
+  const ended = await forget(node.url, ana.topic, ana.event_id, '--wait')
+
+  expect([ended.code, holders(cluster)]).toEqual([0, []])
+})

@@ -25,9 +25,11 @@ function requiredBy(query: Query): FieldValue[] {
 export function nearlyHas(payloadJson: string, wanted: readonly FieldValue[]): boolean {
   const missing = new Set(wanted)
   JSON.parse(payloadJson, (key, found: unknown) => {
-    const texts = [found].flat().map((one) => (typeof one === 'object' ? null : folded(one)))
+    const texts = [found]
+      .flat(Infinity)
+      .map((one) => (typeof one === 'object' ? null : folded(one)))
     for (const pair of missing)
-      if (pair[0] === key && texts.includes(folded(pair[1]))) missing.delete(pair)
+      if (folded(pair[0]) === folded(key) && texts.includes(folded(pair[1]))) missing.delete(pair)
     return found
   })
   return missing.size === 0

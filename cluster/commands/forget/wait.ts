@@ -5,6 +5,7 @@ import { SekaliError } from '../../../client/errors.ts'
 import { needsUpgrade } from '../../../client/sdk/base/filters.ts'
 import type { PurgeProgress } from '../../../client/sdk/retention/retention-types.ts'
 import type { ShardCall } from '../common/one-call.ts'
+import { say } from '../common/terminal.ts'
 
 const ASK_EVERY_MS = 500
 /** A node that has just started has not heard its peers yet. */
@@ -12,12 +13,17 @@ const DOWN_AFTER_MS = 3_000
 /** Three times what the manual promises. A member with a full disk or another history never gets there. */
 const WAIT_MS_MAX = 15 * 60_000
 
+const EXPLAIN_AFTER_MS = 30_000
+const HELD =
+  'a worker may still hold an erased job, which stays until it ends (`sekali queue` counts the held jobs)'
+
 type Members = PurgeProgress['members']
 
 /** Returns the exit code. */
 export async function waitForPurge({ sekali, print }: ShardCall): Promise<number> {
   const startMs = performance.now()
   let progress: PurgeProgress[] | undefined
+  using _ = setTimeout(() => say(`still waiting; ${HELD}`), EXPLAIN_AFTER_MS)
   for (; ; await sleep(ASK_EVERY_MS)) {
     progress = await sekali.retention.purgeProgress(progress).catch((error: unknown) => {
       const isUnknown = error instanceof SekaliError && error.code === 'not_found'
@@ -39,7 +45,7 @@ export function hasEnded(members: Members, waitedMs: number): boolean {
 }
 
 const STATES = {
-  working: `is not done after ${WAIT_MS_MAX / 60_000} minutes: look at its /readyz and its log`,
+  working: `is not done after ${WAIT_MS_MAX / 60_000} minutes: ${HELD}. Otherwise, look at its /readyz and its log`,
   down: 'is down, and may still have the content: start it, or remove it and delete its DATA_DIR',
   outdated: 'runs a release that keeps the content in its Raft log: upgrade it',
 }

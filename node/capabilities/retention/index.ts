@@ -71,7 +71,7 @@ export const retention: Capability & Replicated = {
       routes: retentionRoutes(node, service, loan)
         .route('/', forgetPreviewRoutes(node))
         .route('/', forgetRoutes(node, service))
-        .route('/', purgeRoutes(node, purgeReports)),
+        .route('/', purgeRoutes(node, service, purgeReports)),
       metrics: {
         sekali_retention_rules: gauge('Rules of retention.', () => machine.rules.length),
         sekali_retention_rules_paused: gauge(

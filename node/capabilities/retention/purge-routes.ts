@@ -9,11 +9,17 @@ import {
 import { SekaliError } from '../../../client/errors.ts'
 import type { Node } from '../../front/api.ts'
 import type { Env } from '../../front/http/env.ts'
+import { WRITES } from '../../front/http/openapi/operation.ts'
 import { json, route } from '../../front/http/route.ts'
 import { waitForEarlierWrites } from '../../front/http/wait.ts'
 import type { PurgeReports } from './purge-reports.ts'
+import type { RetentionService } from './retention-service.ts'
 
-export function purgeRoutes(node: Node, reports: PurgeReports): Hono<Env> {
+export function purgeRoutes(
+  node: Node,
+  service: RetentionService,
+  reports: PurgeReports,
+): Hono<Env> {
   const { backend } = node
   return new Hono<Env>().post(
     '/purge',
@@ -24,7 +30,7 @@ export function purgeRoutes(node: Node, reports: PurgeReports): Hono<Env> {
         'Makes all members erase their Raft logs now, and returns how far each has come. ' +
         'Repeat the request with `index` until every member is `done`. It forgets no event.',
       answer: purgeAnswerSchema,
-      problems: ['no_leader', 'behind'],
+      problems: WRITES,
     }),
     json(purgeRequestSchema, {}),
     async (c) => {
@@ -32,6 +38,7 @@ export function purgeRoutes(node: Node, reports: PurgeReports): Hono<Env> {
       const applied = (): number => backend.standing().appliedIndex
       if (index === undefined || index > applied())
         await waitForEarlierWrites(backend, node.monotonicMs() + node.publishDeadlineMs)
+      if (index === undefined) await service.hurryRules([])
       if (index !== undefined && index > applied())
         throw new SekaliError('invalid_request', `index: the log ends at ${applied()}`, {
           field: 'index',

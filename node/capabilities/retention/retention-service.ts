@@ -129,6 +129,7 @@ export class RetentionService extends RecordsService<RetentionOp, RetentionMachi
       events.push([position, cursor.size, cursor.text(cursor.topicAt, cursor.eventIdAt)])
       return SEEN
     })
+    if (events.length === 0 && ascending.length > 0) await this.hurryRules(guard, ascending[0])
     for (const [place, part] of [...erasuresOf(events)].entries()) {
       await this.ask({ type: 'erase', erasure: { events: part } }, guard).catch((error) => {
         throw place === 0 ? error : erasedInPart(error)
@@ -148,7 +149,18 @@ export class RetentionService extends RecordsService<RetentionOp, RetentionMachi
     }
     const from = await backend.events.forgottenTo(new Scope(topic))
     if (from < to) await this.ask({ type: 'erase', erasure: { topic, from, to } }, guard)
+    else await this.hurryRules(guard)
     return to
+  }
+
+  /**
+   * What a rule hides may stay in the files for an hour, although somebody has now asked for it to go. An
+   * erasure of nothing makes every member purge it as soon as an erased event.
+   */
+  async hurryRules(guard: Guard, position = 1): Promise<void> {
+    const { hasErasureLog, cuts } = this.machine
+    if (hasErasureLog && Iterator.from(cuts.all()).some(([, to]) => to >= position))
+      await this.ask({ type: 'erase', erasure: { topic: '**', from: 0, to: 0 } }, guard)
   }
 }
 

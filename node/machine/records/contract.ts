@@ -41,6 +41,8 @@ export interface Records<Value> {
   delete(key: string): void
   /** Earlier values of records may quote a forgotten event, so the node purges them from its disk. */
   expunge(): void
+  /** The same, if a record with this number can have outlived an `expunge()`, and so be in the newest image. */
+  expungeIfOlder(number: number): void
   /** Wakes the requests that wait for this record, but does not change the record. */
   touch(key: string): void
   /** This is slow, so call it only in `load()`. */

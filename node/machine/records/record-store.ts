@@ -66,6 +66,8 @@ export class RecordStore {
   count = 0
   /** Calls of expunge() in this process. Not replicated. */
   expunges = 0
+  /** `lastNumber` at the last of them, or at a load, which does not know. */
+  numberAtExpunge = 0
   #undo: (() => void)[] = []
   #numberBefore = 0
 
@@ -158,7 +160,7 @@ export class RecordStore {
     this.#unhashed = new Set()
     this.#bytes.clear()
     this.count = 0
-    this.lastNumber = lastNumber
+    this.lastNumber = this.numberAtExpunge = lastNumber
     for (const line of lines) {
       const [name, key, due, value] = JSON.parse(line)
       this.of(name).put(key, value, due ?? undefined)
@@ -274,6 +276,11 @@ export class CapabilityRecords implements Records<unknown> {
 
   expunge(): void {
     this.#all.expunges += 1
+    this.#all.numberAtExpunge = this.#all.lastNumber
+  }
+
+  expungeIfOlder(number: number): void {
+    if (number <= this.#all.numberAtExpunge) this.#all.expunges += 1
   }
 
   touch(key: string): void {

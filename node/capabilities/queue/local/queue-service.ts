@@ -198,7 +198,16 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
   async nack(group: Group, op: Omit<Nack, 'type' | 'group'>): Promise<Returned> {
     await this.#refuseForeign(group, op.positions)
     const time = op.mode === 'release' && { nowMs: this.node.backend.sharedMs() }
-    return this.ask({ type: 'nack', group: group.number, ...op, ...time })
+    const isUnnamed = op.reason !== undefined && op.positions === undefined
+    const quote = isUnnamed && (await this.#quoteOf(op.token))
+    return this.ask({ type: 'nack', group: group.number, ...op, ...time, ...quote })
+  }
+
+  /** A token without messages has no use for its reason, which no erasure could then find in the log. */
+  async #quoteOf(token: number): Promise<Pick<Nack, 'quoted' | 'reason'>> {
+    if (this.machine.bundles.get(token) === undefined) await this.catchUp()
+    const quoted = this.machine.bundles.get(token)?.messages.map(([position]) => position)
+    return quoted === undefined ? { reason: undefined } : { quoted }
   }
 
   extend(token: number, ttlMs: number): Promise<Extended> {

@@ -66,7 +66,8 @@ export function namesPositions(op: QueueOp): boolean {
 
 /** An ordering key can be the source of an event, and the reason of a failure can quote its payload. */
 export function quotes(op: QueueOp): readonly number[] | 'unnamed' {
-  if (op.type === 'nack') return op.reason === undefined ? [] : (op.positions ?? 'unnamed')
+  if (op.type === 'nack')
+    return op.reason === undefined ? [] : (op.positions ?? op.quoted ?? 'unnamed')
   const matches = ('matches' in op && op.matches) || []
   return matches.flatMap(([position, key]) => (typeof key === 'string' ? position : []))
 }
@@ -192,6 +193,8 @@ export interface Nack extends Timed {
   readonly mode: 'retry' | 'release' | 'dead' | 'later'
   readonly delayMs?: number | undefined
   readonly reason?: string | undefined
+  /** With a reason and no `positions`: the messages of the token. Only the purge of the log reads it. */
+  readonly quoted?: readonly number[]
 }
 
 export interface Extend {
