@@ -29,6 +29,7 @@ async function main(values: ValuesOf<'forget'>): Promise<number> {
   // Without a match, an earlier run may have been interrupted while it waited.
   if (values.wait && (await inEachShard({ ...values, topic: request.topic }, waitForPurge)) !== 0)
     return 1
+  if (!hasMatched && values.wait) say('Nothing has matched, so this run has erased nothing.')
   if (!hasMatched) return 1
   if (!values.yes && request.type !== 'event')
     say('Nothing has changed. Add --yes to forget for good.')

@@ -35,7 +35,7 @@ export function purgeControl({ machine, logErasing, directory, monotonicMs }: Pa
       if (hasQuotes) return
       // A worker may have ended the message, which leaves its record in the older images.
       if (hadQuotes) machine.maintenance.expungeImages()
-      unquoted = index
+      unquoted = machine.maintenance.awaitedIndex = index
       logErasing.hurry(index)
     } finally {
       nextLookMs = monotonicMs() + pauseAfter(monotonicMs() - startMs, LOOKING)

@@ -36,7 +36,7 @@ const FREED_SHARE_MIN = 1 / 16
 
 /**
  * How soon the next round of the purge is worth its compactions.
- * - much: it frees enough space or memory.
+ * - much: it frees enough space or memory, or somebody waits for it.
  * - erased: the content of an erasure is still in the store.
  * - little: rules have forgotten little or nothing.
  */
@@ -60,6 +60,8 @@ export interface Maintained extends Pick<StateOptions, 'compact' | 'verifier' | 
 export class Maintenance {
   /** What the compactions of the purge have written. */
   purgedBytes = 0
+  /** Somebody waits for `cleanIndex` to reach this entry. */
+  awaitedIndex: Index = 0
   readonly #state: Maintained
   readonly #scrubber: Scrubber
   /** `dueAt`: the images are compacted once the log has a checkpoint from there on. */
@@ -217,7 +219,8 @@ export class Maintenance {
     const isMuch =
       purge.hasMuchToFree(records.cuts, journal.position) || purge.hasManyErasures(records.cuts)
     if (isMuch || (hasGrown && this.hasNewCuts)) return 'much'
-    return this.#hasErasedContent ? 'erased' : 'little'
+    if (!this.#hasErasedContent) return 'little'
+    return this.awaitedIndex > this.#round.index ? 'much' : 'erased'
   }
 
   /** Something was forgotten since the last round of the purge began. */

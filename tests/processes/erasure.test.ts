@@ -196,26 +196,31 @@ test.runIf(IS_FULL)(
   },
 )
 
-test('--wait covers the source of a job that was finished after its erasure, and a late reason', async ({
-  newCluster,
-}) => {
-  const cluster = await newCluster({ count: 1 })
-  const node = nodeOf(cluster, 'n1')
-  const headers = { 'content-type': 'application/json' }
-  const body = JSON.stringify({ topic: 'mails', order: 'source' })
-  await fetch(`${node.url}/queue/groups`, { method: 'PUT', headers, body })
-  await node.post('/publish', [{ topic: 'mails', event_id: '1', source: ADDRESS }, ana])
-  const keyed = await node.post('/queue/consume', { topic: 'mails', visibility_timeout_sec: 600 })
-  const plain = await node.post('/queue/consume', { topic: ana.topic, visibility_timeout_sec: 600 })
-  await node.post('/forget', { topic: '**' })
-  const metrics = async () => (await fetch(`${node.url}/metrics`)).text()
-  await until('the store is purged', async () => /unpurged_erasures 0$/m.test(await metrics()))
+test.for(['an ack', 'the removal of its group'])(
+  '--wait covers a late reason, and the source of a held job that %s ends after its erasure',
+  async (end, { newCluster }) => {
+    const cluster = await newCluster({ count: 1 })
+    const node = nodeOf(cluster, 'n1')
+    const headers = { 'content-type': 'application/json' }
+    const body = JSON.stringify({ topic: 'mails', order: 'source' })
+    await fetch(`${node.url}/queue/groups`, { method: 'PUT', headers, body })
+    await node.post('/publish', [{ topic: 'mails', event_id: '1', source: ADDRESS }, ana])
+    const keyed = await node.post('/queue/consume', { topic: 'mails', visibility_timeout_sec: 600 })
+    const plain = await node.post('/queue/consume', {
+      topic: ana.topic,
+      visibility_timeout_sec: 600,
+    })
+    await node.post('/forget', { topic: '**' })
+    const metrics = async () => (await fetch(`${node.url}/metrics`)).text()
+    await until('the store is purged', async () => /unpurged_erasures 0$/m.test(await metrics()))
 
-  await node.post('/queue/ack', { topic: 'mails', token: keyed.token })
-  await node.post('/queue/nack', { topic: ana.topic, token: plain.token, reason: ADDRESS })
+    if (end === 'an ack') await node.post('/queue/ack', { topic: 'mails', token: keyed.token })
+    else await fetch(`${node.url}/queue/groups?topic=mails`, { method: 'DELETE' })
+    await node.post('/queue/nack', { topic: ana.topic, token: plain.token, reason: ADDRESS })
 
-  expect([(await forget(node.url, '--wait')).code, holders(cluster)]).toEqual([0, []])
-})
+    expect([(await forget(node.url, '--wait')).code, holders(cluster)]).toEqual([0, []])
+  },
+)
 
 test('--wait covers an event that a rule has hidden, and not purged yet', async ({
   newCluster,

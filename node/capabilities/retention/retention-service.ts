@@ -122,7 +122,7 @@ export class RetentionService extends RecordsService<RetentionOp, RetentionMachi
       if (positions.length > 0) await this.ask({ type: 'forgetEvents', positions }, guard)
       return found
     }
-    // A read leaves out what is forgotten already, so a repeated request adds nothing to the erasure log.
+    // A read leaves out what is forgotten already, so a repeated request adds no event to the erasure log.
     const events: ErasedEvent[] = []
     const ascending = [...new Set(positions)].sort((one, other) => one - other)
     await backend.events.at(ascending, (cursor, position) => {

@@ -59,7 +59,11 @@ export class Bundles {
   }
 
   remove(group: Group, messages: readonly Message[]): Row[] {
-    for (const { position } of messages) group.remove(position)
+    for (const { position, key, bundle } of messages) {
+      group.remove(position)
+      // A held message outlives the erasure of its event, and its key can be the event's source.
+      if (key !== undefined && bundle !== PARKED) this.#records.expungeIfOlder(bundle)
+    }
     return this.removeFromRecords(messages)
   }
 

@@ -304,8 +304,6 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
     }
     const isLate = hasNewResults && (ended.length === 0 || !this.#resultsFit(op))
     if (group === undefined || refused.length > 0 || isLate) return notHeld(refused)
-    // A worker may finish a job that was erased meanwhile, and its key can be the event's source.
-    for (const { key, bundle } of ended) if (key !== undefined) this.#records.expungeIfOlder(bundle)
     this.bundles.remove(group, ended)
     group.deadLetters.remove(endedDead)
     const acked = [...ended.map(({ position }) => position), ...endedDead]

@@ -131,7 +131,8 @@ test('many steps share one compaction, which covers all that they have deleted',
   await node.purge()
 
   const all = { gte: entryKey(1), lte: entryKey(LAST + 25_000) }
-  const once = [all, ...keyRanges(new Blocks(), 1, 65_536)]
+  const [heads, ...pages] = keyRanges(new Blocks(), 1, 65_536)
+  const once = [all, ...pages, heads]
   expect(node.store.compacted.filter((range) => range !== IMAGE_KEYS)).toEqual([...once, ...once])
 })
 
