@@ -7,6 +7,7 @@ export const NODE_FLAGS = [
   // Nodes often share their cores, so V8 gets one helper thread.
   '--v8-pool-size=1',
   // V8 also counts the network buffers that pass through, and would collect too often below 64 MB.
+  // With 160, batches gain about 7 %, but hostile requests take a node to the edge of 512 MiB.
   '--initial-heap-size=64',
   // By default, one burst can let the heap grow fourfold before the next major collection. The dead buffers
   // that pile up meanwhile enlarge glibc's heap by up to 60 MB, which it seldom returns. With much less,
