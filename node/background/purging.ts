@@ -15,7 +15,8 @@ const FREE_BYTES = 2 * MB
 /** Half of the time in which the manual promises that the content is gone. The rest is left for the round. */
 const PACES: Record<PurgeNeed, { readonly bytesPerMinute: number; readonly msMax: number }> = {
   much: { bytesPerMinute: Number.POSITIVE_INFINITY, msMax: 0 },
-  erased: { bytesPerMinute: 16 * MB, msMax: 2.5 * MINUTE_MS },
+  // Only compactions are counted. Building the dropped columns again writes about as much once more.
+  erased: { bytesPerMinute: 8 * MB, msMax: 2.5 * MINUTE_MS },
   little: { bytesPerMinute: MB, msMax: 30 * MINUTE_MS },
 }
 /** Each time, all records are written again. */

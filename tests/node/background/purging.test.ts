@@ -86,7 +86,7 @@ test.each([
   ['little', 12, ROOMY, 600],
   ['little', 500, ROOMY, 1_800],
   ['erased', 1, ROOMY, 10],
-  ['erased', 18, ROOMY, 60],
+  ['erased', 18, ROOMY, 120],
   ['erased', 500, ROOMY, 150],
   ['much', 500, ROOMY, 10],
   ['little', 500, { ...ROOMY, freeBytes: 1_200 * MB }, 10],
