@@ -15,7 +15,7 @@ RUN npm install --ignore-scripts --no-audit --no-fund --loglevel=error /build/se
  && find node_modules/classic-level/prebuilds -mindepth 1 -maxdepth 1 ! -name 'linux*' -exec rm -r {} + \
  && rm -r node_modules/classic-level/deps \
  # The bundle has these.
- && rm -r node_modules/@bufbuild node_modules/hono node_modules/@hono node_modules/hysnappy node_modules/level node_modules/sonic-boom
+ && rm -r node_modules/@bufbuild node_modules/hono node_modules/@hono node_modules/hysnappy node_modules/level
 # Node.js keeps here what it compiles, so that a node starts with half of the CPU time. It uses this only for the same
 # user and the same flags as in CMD.
 RUN install -d -o node compiled \

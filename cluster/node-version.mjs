@@ -1,11 +1,15 @@
 // Which Node.js, and which system, runs the nodes and the commands.
 
-/** @param {string} version */
+/**
+ * Node.js 26.10 has no zlib.crc32c().
+ * @param {string} version
+ */
 export function isNewEnough(version) {
-  return Number.parseInt(version.replace(/^v/, ''), 10) >= 26
+  const [major = 0, minor = 0] = version.replace(/^v/, '').split('.').map(Number)
+  return major > 26 || (major === 26 && minor >= 15)
 }
 
-export const TOO_OLD = `sekali needs Node.js 26 or later, and this is ${process.version}.`
+export const TOO_OLD = `sekali needs Node.js 26.15 or later, and this is ${process.version}.`
 
 /** Windows cannot fsync a directory, so neither a node's log nor a backup would be durable. */
 export const IS_WINDOWS = process.platform === 'win32'

@@ -2,7 +2,7 @@
 // very often, some lines are left out. The log compares only the text of the messages. So put names
 // and other changing values into `facts`. Audit lines are exempt from that limit.
 
-import sonic, { type SonicBoom } from 'sonic-boom'
+import { Utf8Stream } from 'node:fs'
 import { terminalSafe } from './show-input.ts'
 
 /** For a reader that stalls. Only audit lines can fill it quickly, and it holds tens of thousands. */
@@ -38,7 +38,10 @@ export interface LogOptions {
   readonly output?: Output
 }
 
-type Output = Pick<SonicBoom, 'write' | 'flushSync'>
+interface Output {
+  write(line: string): void
+  flushSync(): void
+}
 
 export function createLog({ level, nodeId, monotonicMs, output = standardOutput() }: LogOptions) {
   const admit = limitByMessage(monotonicMs)
@@ -93,25 +96,28 @@ function limitByMessage(monotonicMs: () => number): (message: string) => number 
 
 function standardOutput(): Output {
   let triesLeft = Number.POSITIVE_INFINITY
-  const output = new sonic.SonicBoom({
+  const output = new Utf8Stream({
     fd: 1,
+    // Given strings, it repeats the first bytes of a character that a full pipe has cut in two.
+    contentMode: 'buffer',
     sync: false,
     maxLength: LOG_BUFFER_BYTES_MAX,
     retryEAGAIN: () => triesLeft-- > 0,
   })
+  const write = (line: string) => output.write(Buffer.from(line))
   let dropped = 0
   output.on('drop', () => {
     dropped += 1
   })
   output.on('drain', () => {
     if (dropped === 0) return
-    output.write(`{"level":40,"dropped":${dropped},"msg":"log lines were dropped"}\n`)
+    write(`{"level":40,"dropped":${dropped},"msg":"log lines were dropped"}\n`)
     dropped = 0
   })
   // The node ignores errors here, so it continues to run if nobody reads its output any more.
   output.on('error', () => {})
   return {
-    write: (line) => output.write(line),
+    write,
     flushSync: () => {
       triesLeft = FLUSH_TRIES_MAX
       output.flushSync()

@@ -36,6 +36,12 @@ test('the house is in order', () => {
   expect(brokenRules(sources, dependenciesOfRepository())).toEqual([])
 })
 
+test('a package whose private files we import has an exact version', () => {
+  const { dependencies } = JSON.parse(readFileSync(path.join(ROOT, 'package.json'), 'utf8'))
+
+  for (const name of ['classic-level', 'undici']) expect(dependencies[name]).toMatch(/^[\d.]+$/)
+})
+
 test('commands write to the terminal only through commands/common/terminal.ts', () => {
   const writes = /\bconsole\.\w+\(|\bprocess\.std(?:out|err)\b(?!\.(?:fd|isTTY)\b)/
   const writers = [...sourcesOfRepository()]

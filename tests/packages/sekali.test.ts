@@ -117,7 +117,7 @@ test.runIf(IS_FULL)(
 test('in an older Node.js, the commands and startCluster() say which version they need', async () => {
   project.write('first.mjs', FIRST_PROGRAM)
 
-  const TOO_OLD = /sekali needs Node\.js 26 or later, and this is v24/
+  const TOO_OLD = /sekali needs Node\.js 26\.15 or later, and this is v24/
   await expect(project.run(OLD_NODE, ['first.mjs'])).rejects.toThrow(TOO_OLD)
   await expect(project.run(OLD_NODE, [sekali, 'start'])).rejects.toThrow(TOO_OLD)
   await expect(project.run(OLD_NODE, [sekali, 'node'])).rejects.toThrow(TOO_OLD)

@@ -1,7 +1,8 @@
 // Logs: lines that no input can forge and no fault can flood.
 
-import { spawn } from 'node:child_process'
+import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { promisify } from 'node:util'
 import { describe, expect, test } from 'vitest'
 import {
   createLog,
@@ -98,6 +99,23 @@ describe('structured logs', () => {
     expect(lines).toHaveLength(1)
     expect(lines[0]).not.toHaveProperty('left_out')
   })
+})
+
+test('a full pipe cuts no character of a line', async () => {
+  const value = '€'.repeat(30_000)
+  const program = `
+    import { createLog } from ${JSON.stringify(new URL('../../../node/util/log.ts', import.meta.url).href)}
+    void process.stdout // makes the pipe non-blocking, so that writes can be partial
+    const log = createLog({ level: 'info', nodeId: 'n1', monotonicMs: () => 0 })
+    for (let line = 0; line < 30; line++) log.audit('long', { value: '€'.repeat(${value.length}) })`
+  const piped = '"$0" --input-type=module -e "$1" | cat'
+
+  const { stdout } = await promisify(execFile)('sh', ['-c', piped, process.execPath, program], {
+    maxBuffer: 8 * 1024 * 1024,
+  })
+
+  const lines = stdout.trimEnd().split('\n')
+  expect(lines.map((line) => JSON.parse(line).value === value)).toEqual(Array(30).fill(true))
 })
 
 test('a process whose output nobody reads any more can still end', async () => {
