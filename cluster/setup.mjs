@@ -8,7 +8,7 @@ import { spawn } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { withInstallLock } from './install-lock.mjs'
+import { takeInstallLock } from './install-lock.mjs'
 import { IS_WINDOWS, isNewEnough, notOnWindows, TOO_OLD } from './node-version.mjs'
 
 export const ROOT = path.dirname(path.dirname(fileURLToPath(import.meta.url)))
@@ -16,6 +16,14 @@ export const ROOT = path.dirname(path.dirname(fileURLToPath(import.meta.url)))
 /** A clone has TypeScript, and the npm package has JavaScript in dist/sekali. */
 const IS_CLONE = existsSync(path.join(ROOT, 'cluster', 'commands', 'start.ts'))
 const BUILT = path.join(ROOT, 'dist', 'sekali')
+/** A clone needs its devDependencies, which npm leaves out under NODE_ENV=production. */
+const NPM_OPTIONS = [
+  '--include=dev',
+  '--loglevel=error',
+  '--no-audit',
+  '--no-fund',
+  '--no-progress',
+]
 
 /** Where a program of ours is. `name`: for example `cluster/commands/start`. */
 export function programFile(name) {
@@ -77,9 +85,24 @@ async function installOnce(root) {
         'To use only the client, and commands such as publish and tail, run `npm ci` first.',
     )
   }
-  await withInstallLock(root, async () => {
+  const lock = lockOrExplain(path.join(root, '.install.lock'))
+  try {
     if (!isInstalled(root)) await install(root)
-  })
+  } finally {
+    lock.close()
+  }
+}
+
+/** @param {string} file */
+function lockOrExplain(file) {
+  try {
+    return takeInstallLock(file)
+  } catch (error) {
+    throw new SetupError(
+      `The dependencies are not installed, and ${file} cannot be locked (${error.message}).\n` +
+        'Run `npm ci` as a user who may write to that folder.',
+    )
+  }
 }
 
 async function install(root) {
@@ -92,7 +115,7 @@ async function install(root) {
     onTerminal ? 1000 : 10_000,
   )
   try {
-    await run('npm', ['ci', '--loglevel=error', '--no-audit', '--no-fund', '--no-progress'], root)
+    await run('npm', ['ci', ...NPM_OPTIONS], root)
   } catch (error) {
     throw new SetupError(
       `Installing the dependencies failed after ${seconds()} (${error.message}).\n` +

@@ -33,7 +33,9 @@ test.each([
 })
 
 test.each([
-  ['v26.0.0', true],
+  ['v26.15.0', true],
+  ['v27.0.0', true],
+  ['v26.9.0', false],
   ['v100.1.0', true],
   ['v25.9.0', false],
   ['v24.21.0', false],
@@ -55,9 +57,10 @@ test('pnpm is stopped before it runs the script `publish` of a git dependency', 
   expect(status).toBe(1)
 })
 
-/** Its `npm ci` counts its runs, and goes on when the file `go` exists. */
+/** Its `npm ci` counts its runs, notes its options, and goes on when the file `go` exists. */
 const NPM = `#!/bin/sh
 echo run >> runs
+echo "$@" > options
 until [ -e go ]; do sleep 0.05; done
 mkdir node_modules && cp package-lock.json node_modules/.package-lock.json
 `
@@ -94,16 +97,37 @@ test('a second command waits for the first install, and does not repeat it', asy
   expect(said).toMatch(/^Another command is installing/)
   expect([await first.ended, await second.ended].map(([code]) => code)).toEqual([0, 0])
   expect(readFileSync(at('runs'), 'utf8')).toBe('run\n')
-  expect(readdirSync(root).filter((name) => name.startsWith('.'))).toEqual([])
+  expect(readdirSync(root).filter((name) => name.startsWith('.'))).toEqual(['.install.lock'])
 })
 
-test('the lock of an interrupted install holds up no other', async () => {
+test('the lock of a killed install holds up no other', async () => {
   const { at, start } = cloneWithoutPackages()
-  writeFileSync(at(`.installing-${spawnSync('true').pid}`), '')
+  writeFileSync(at('bin/npm'), '#!/bin/sh\nkill -KILL $PPID\n')
+  expect(await start().ended).toEqual([null, 'SIGKILL'])
+  writeFileSync(at('bin/npm'), NPM)
   writeFileSync(at('go'), '')
 
   const { said, ended } = start()
 
   expect(await said).toMatch(/^Installing/)
   expect(await ended).toEqual([0, null])
+})
+
+test('the devDependencies are installed, whatever NODE_ENV says', async () => {
+  const { at, start } = cloneWithoutPackages()
+  writeFileSync(at('go'), '')
+
+  await start().ended
+
+  expect(readFileSync(at('options'), 'utf8').split(' ')).toContain('--include=dev')
+})
+
+test('a folder that cannot be locked is named, and nothing is installed', async () => {
+  const { root, at } = cloneWithoutPackages()
+  mkdirSync(at('.install.lock'))
+
+  const error = await setup.setUp(root).catch((thrown) => thrown)
+
+  expect(error).toBeInstanceOf(setup.SetupError)
+  expect(error.message).toContain(`${at('.install.lock')} cannot be locked`)
 })
