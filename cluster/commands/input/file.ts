@@ -4,9 +4,8 @@
 import { fstatSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { CommandError } from '../common/args.ts'
-import { DamagedError } from './byte-reader.ts'
 import { encodingOf } from './encoding.ts'
-import { unpacked } from './unpack.ts'
+import { DamagedError, unpacked } from './unpack.ts'
 
 export interface InputFile {
   /** For messages. */

@@ -1,5 +1,6 @@
 // Cuts JSON text into its values, wherever the lines end: the items of an array, or objects one after
 // another, as `jq .` prints them. It only counts brackets; JSON.parse checks the values later.
+// It keeps its state between chunks, because a file can be longer than any string.
 
 import type { RawLine } from './lines.ts'
 

@@ -1,4 +1,5 @@
 // What we must know of a zstd frame before the decoder gets it. The layout: RFC 8878, section 3.1.1.
+// zlib tells neither the window that a frame asks for, nor where the first frame ends.
 
 const MAGIC = Buffer.from([0x28, 0xb5, 0x2f, 0xfd])
 const WINDOW_AT = 5

@@ -40,8 +40,11 @@ describe.each(['gzip', 'zstd'] as const)('%s', (packing) => {
       expect(await read(a, empty, b, a)).toBe('a\nb\na\n')
     })
 
-    test('zeros at the end are padding', async () => {
-      expect(await read(a, b, PADDING)).toBe('a\nb\n')
+    test('zeros at the end are padding for gzip alone, as for the programs of these names', async () => {
+      const reading = read(a, b, PADDING)
+
+      if (packing === 'gzip') expect(await reading).toBe('a\nb\n')
+      else await expect(reading).rejects.toThrow('other bytes follow its zstd data')
     })
 
     test.each([
@@ -55,7 +58,7 @@ describe.each(['gzip', 'zstd'] as const)('%s', (packing) => {
   })
 
   test('long files are read whole, and what follows them is not overlooked', async () => {
-    expect(await textOf(packing, [long, b, long, PADDING])).toBe(`${LONG}b\n${LONG}`)
+    expect(await textOf(packing, [long, b, long])).toBe(`${LONG}b\n${LONG}`)
     await expect(textOf(packing, [long, PADDING, long])).rejects.toThrow(/other bytes follow/)
   })
 
@@ -81,7 +84,7 @@ describe('frames of zstd', () => {
   test.each([1, 65_536])('are skipped if skippable, in chunks of %i bytes', async (chunkBytes) => {
     expect(await textOf('zstd', [skippable, a, skippable, a, skippable], chunkBytes)).toBe('a\na\n')
     await expect(textOf('zstd', [a, skippable.subarray(0, -1)], chunkBytes)).rejects.toThrow(
-      /ends too early/,
+      /unexpected end of file/,
     )
   })
 
