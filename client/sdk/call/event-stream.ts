@@ -1,5 +1,8 @@
 // Reads the stream of Server-Sent Events of GET /subscribe, in the form in which a node writes it:
 // a field a line, each with a colon and a space, and an empty line at the end of each item.
+//
+// With eventsource-parser, this file is only 4 lines shorter, because ids and comments come by callbacks
+// of their own. Every user would install a fourth package for it.
 
 import { MEMBERS_LINE } from '../../contract/api/members.ts'
 import type { ByteStream } from '../platform/transport.ts'

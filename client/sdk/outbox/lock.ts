@@ -5,6 +5,9 @@
 // socket is part of its folder. So neither paths nor networks matter, and two files with the same
 // path on different volumes have nothing to do with each other. The system stops listening when a
 // process dies, in whatever way; the next start removes what is left of its socket.
+//
+// These sockets are a protocol with the client of 0.8, which may have the same outbox during a deploy.
+// It takes this lock while another process holds one of SQLite, and two writers lose events.
 
 import { createHash, randomBytes } from 'node:crypto'
 import { mkdtempSync, readdirSync, rmSync, statSync, symlinkSync } from 'node:fs'

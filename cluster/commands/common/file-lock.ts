@@ -4,6 +4,9 @@
 // one sees the other. An owner in our pid namespace is gone when its process is. For any other owner
 // the file is a lease: it is gone when we have watched the file stay the same for LEASE_MS. So no two
 // clocks are compared. An owner that stands still for that long loses the lock; see isHeld().
+//
+// These files are a protocol with release 0.8, which may have the same folder during an upgrade. Its
+// commands take this lock while another process holds one of SQLite, so that cannot replace it.
 
 import { randomBytes } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

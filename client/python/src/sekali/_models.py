@@ -13,7 +13,10 @@ P = TypeVar("P", default=dict[str, Any])
 
 
 def new_id() -> str:
-    """Ids ascend for the store's sake. They have no state, so a fork cannot repeat one."""
+    """Ids ascend for the store's sake. They have no state, so a fork cannot repeat one.
+
+    uuid.uuid7() has a counter: after 28 of 200 forks, only 32 random bits told the next ids apart.
+    """
     return f"{time.time_ns():016x}{os.urandom(8).hex()}"
 
 
