@@ -2,6 +2,8 @@
 // the node would ignore such a variable, and the operator would not notice. A name that begins with
 // SEKALI_ is meant for the node, so it is an error. Any other may belong to another program.
 
+import { editDistance } from '../../client/contract/query/edit-distance.mjs'
+
 const PREFIX = 'SEKALI_'
 
 /** For each Service, Kubernetes sets API_PORT=tcp://…, API_SERVICE_HOST and more in every container. */
@@ -33,7 +35,7 @@ export function misspeltVariables(names: Iterable<string>, known: readonly strin
     if (SET_BY_KUBERNETES.test(upper)) continue
     const prefixed = upper.startsWith(PREFIX)
     const bare = prefixed ? upper.slice(PREFIX.length) : upper
-    const meant = known.find((candidate) => isNear(bare, candidate, typosAllowed(candidate)))
+    const meant = known.find((candidate) => isNear(bare, candidate))
     const said = prefixed ? faults : warnings
     if (meant !== undefined) said.push(`${name} is not a variable of sekali; is ${meant} meant?`)
     else if (prefixed) said.push(`${name} is not a variable of sekali`)
@@ -41,17 +43,7 @@ export function misspeltVariables(names: Iterable<string>, known: readonly strin
   return { faults, warnings }
 }
 
-const typosAllowed = (name: string): number => (name.length >= 8 ? 2 : 1)
-
-function isNear(a: string, b: string, typosMax: number): boolean {
-  if (a === b) return true
-  if (a !== '' && a[0] === b[0]) return isNear(a.slice(1), b.slice(1), typosMax)
-  if (typosMax === 0) return false
-  const isSwapped = a.length > 1 && a[0] === b[1] && a[1] === b[0]
-  return (
-    isNear(a.slice(1), b, typosMax - 1) ||
-    isNear(a, b.slice(1), typosMax - 1) ||
-    isNear(a.slice(1), b.slice(1), typosMax - 1) ||
-    (isSwapped && isNear(a.slice(2), b.slice(2), typosMax - 1))
-  )
+function isNear(name: string, known: string): boolean {
+  const typosMax = known.length >= 8 ? 2 : 1
+  return Math.abs(name.length - known.length) <= typosMax && editDistance(name, known) <= typosMax
 }

@@ -1,5 +1,4 @@
-// Numbers in JSON can have more digits than JavaScript can hold. These functions compare and keep
-// them as text.
+// Numbers in JSON can have more digits than JavaScript can hold. This compares them as text.
 
 import { digitsOf } from '../../client/contract/digits.ts'
 
@@ -11,12 +10,3 @@ export function isExact(number: string): boolean {
   const rounded = String(value)
   return rounded === number || digitsOf(rounded) === digitsOf(number)
 }
-
-/** The types of TypeScript do not have this function yet. */
-const { rawJSON } = JSON as unknown as { rawJSON(text: string): unknown }
-
-/** For JSON.parse. JSON.stringify then writes each number as it was written, such as 1.10. */
-export const keepDigits = ((_: string, value: unknown, { source }: { readonly source?: string }) =>
-  typeof value !== 'number' || source === undefined || String(value) === source
-    ? value
-    : rawJSON(source)) as (key: string, value: unknown) => unknown

@@ -2,7 +2,7 @@
 // neither may change.
 
 import { hash } from 'node:crypto'
-import { keepDigits } from '../../node/util/exact-number.ts'
+import { keepDigits } from '../../client/contract/api/keep-digits.mjs'
 
 /** More than one block, so that there is something to summarize and to pack. */
 const EVENTS = 5_500

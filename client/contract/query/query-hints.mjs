@@ -1,6 +1,7 @@
 // Says why a query may have found nothing, for the command and the explorer alike.
 
 import { LEVEL_FIELDS, LEVELS } from '../logs/log-record.mjs'
+import { editDistance } from './edit-distance.mjs'
 import { FIELDS_LISTED_MAX, pathText, termsOf } from './query.mjs'
 
 const PLACE = /^(?:attributes|resource|data|fields)\./
@@ -73,25 +74,4 @@ function nearestTo(wanted, known) {
     if (distance < least) [nearest, least] = [name, distance]
   }
   return nearest
-}
-
-/**
- * Levenshtein's.
- * @param {string} one
- * @param {string} other
- */
-function editDistance(one, other) {
-  let row = Array.from({ length: other.length + 1 }, (_, at) => at)
-  for (let i = 0; i < one.length; i++) {
-    const above = row
-    let left = i + 1
-    row = above.map((up, at) => {
-      if (at > 0) {
-        const diagonal = Number(above[at - 1]) + Number(one[i] !== other[at - 1])
-        left = Math.min(up + 1, left + 1, diagonal)
-      }
-      return left
-    })
-  }
-  return Number(row.at(-1))
 }

@@ -4,7 +4,9 @@
 // JavaScript rounds some numbers of JSON. So a program can read and write the text itself.
 
 import type { Event } from '../../contract/api/event.ts'
+import { keepDigits } from '../../contract/api/keep-digits.mjs'
 import { isObject } from '../../contract/is-object.ts'
+import { endOfObject } from '../../contract/json-text.ts'
 import { refuseDroppedData } from './dropped-data.ts'
 
 export type Payload = NonNullable<Event['payload']>
@@ -72,7 +74,7 @@ export class PayloadJson {
 
   /** The event of a text that stringifyEvent() has made. If it is published again, it is equal. */
   parseEvent(json: string): Event {
-    return this.exact([JSON.parse(json, keepRawNumbers as Reviver)], json)[0]!
+    return this.exact([JSON.parse(json, keepDigits)], json)[0]!
   }
 
   /** Reads the payloads of the events or messages in an answer again, from its `text`. */
@@ -109,40 +111,4 @@ function* payloadTexts(text: string): Generator<string, undefined> {
     name.lastIndex = endOfObject(text, start)
     yield text.slice(start, name.lastIndex)
   }
-}
-
-/** The place after the object or array that begins at `start` of a valid JSON text. */
-export function endOfObject(text: string, start: number): number {
-  let depth = 0
-  for (let at = start; at < text.length; at += 1) {
-    const character = text[at]
-    if (character === '"') at = endOfString(text, at)
-    else if (character === '{' || character === '[') depth += 1
-    else if (character === '}' || character === ']') {
-      depth -= 1
-      if (depth === 0) return at + 1
-    }
-  }
-  throw new SyntaxError('the JSON text ends within an object')
-}
-
-/** The place of the quotation mark that ends the string. */
-function endOfString(text: string, start: number): number {
-  for (let at = start + 1; ; at += 1) {
-    at = text.indexOf('"', at)
-    let backslashes = 0
-    while (text[at - 1 - backslashes] === '\\') backslashes += 1
-    if (backslashes % 2 === 0) return at
-  }
-}
-
-type Reviver = (key: string, value: unknown) => unknown
-
-/** A program can publish `JSON.rawJSON('9007199254740993')`. Not every browser has it. */
-const { rawJSON } = JSON as { rawJSON?: (text: string) => unknown }
-
-function keepRawNumbers(_: string, value: unknown, context?: { readonly source?: string }) {
-  const source = context?.source
-  const isRaw = typeof value === 'number' && source !== undefined && String(value) !== source
-  return isRaw && rawJSON !== undefined ? rawJSON(source) : value
 }

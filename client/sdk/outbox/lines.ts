@@ -11,8 +11,8 @@
 // incomplete, and no call was told that it is on disk. If another line is damaged, the file is refused.
 
 import { crc32 } from 'node:zlib'
+import { endOfObject } from '../../contract/json-text.ts'
 import { OutboxError } from '../base/outcome.ts'
-import { endOfObject } from '../base/payload.ts'
 import type { DiskFile } from './disk.ts'
 import { NumberSet } from './number-set.ts'
 

@@ -5,7 +5,6 @@
 // This is not the code of the nodes, because the ledger must find mistakes in that code.
 
 import { hash } from 'node:crypto'
-import { isRawJSON } from '../../commands/common/exact-json.ts'
 
 /** 32 hexadecimal digits. If the payload comes from JSON, read it with parseExactly(). */
 export function contentHash(event: {
@@ -18,7 +17,7 @@ export function contentHash(event: {
 
 function sorted(_key: string, value: unknown): unknown {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return value
-  if (isRawJSON(value)) return value
+  if (JSON.isRawJSON(value)) return value
   const entries = Object.entries(value)
   return Object.fromEntries(entries.sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0)))
 }

@@ -2,10 +2,10 @@
 
 import type { z } from 'zod'
 import { CACHE_VALUE_BYTES_MAX, cacheSetRequestSchema } from '../../../client/contract/api/cache.ts'
+import { keepDigits } from '../../../client/contract/api/keep-digits.mjs'
 import { SekaliError } from '../../../client/errors.ts'
 import type { Reader } from '../../front/admission/reading.ts'
 import { readJson } from '../../front/http/json.ts'
-import { keepDigits } from '../../util/exact-number.ts'
 
 type SetRequest = Omit<z.infer<typeof cacheSetRequestSchema>, 'value'> & { readonly text: string }
 

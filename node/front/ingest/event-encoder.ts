@@ -6,10 +6,14 @@
 import { DELAY_SECONDS_MAX } from '../../../client/contract/api/event.ts'
 import { NAME_CODE_POINTS_MAX } from '../../../client/contract/api/limits.ts'
 import { textFault } from '../../../client/contract/api/topic.ts'
-import { asInstant, INSTANT_FAULT } from '../../../client/contract/instant.ts'
+import {
+  asInstant,
+  INSTANT_FAULT,
+  instantOf,
+  instantOfText,
+} from '../../../client/contract/instant.ts'
 import { FINGERPRINT_BYTES, KEY_SPACE_TOPIC } from '../../machine/formats/command.ts'
 import { showInput } from '../../util/show-input.ts'
-import { instantOf, instantOfText } from '../../util/timestamp.ts'
 import { Encoder, type PublishLimits, type RunTime } from './encoder.ts'
 import { fingerprintOf } from './fingerprint.ts'
 import { CANONICAL_AT, copy, type JsonScanner } from './json-scanner.ts'

@@ -1,6 +1,6 @@
 // Builds a segment (head.ts) from its events.
 
-import { instantOf } from '../../util/timestamp.ts'
+import { instantOf } from '../../../client/contract/instant.ts'
 import type { EventCursor } from '../formats/command.ts'
 import { levelAndHostAt } from '../search/record-bytes.ts'
 import { isNumeral } from '../search/tokens.ts'

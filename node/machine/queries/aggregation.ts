@@ -1,9 +1,9 @@
 // Counts matches by interval and group: one event at a time, or all sure rows of a segment.
 
+import { instantOf } from '../../../client/contract/instant.ts'
 import type { Group } from '../../../client/contract/query/group.mjs'
 import { Groups } from '../../../client/contract/query/groups.mjs'
 import { bucketOf } from '../../../client/contract/query/sketch.mjs'
-import { instantOf } from '../../util/timestamp.ts'
 import type { RowTimes } from '../columns/times.ts'
 import type { EventCursor } from '../formats/command.ts'
 import { type Field, Grouping, type Key, numberField } from '../search/grouping.ts'

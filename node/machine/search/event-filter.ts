@@ -1,6 +1,6 @@
 // The filters of one query, for single events. Cheap tests come first.
 
-import { instantOf } from '../../util/timestamp.ts'
+import { instantOf } from '../../../client/contract/instant.ts'
 import { parseTopicPattern, type TopicPattern } from '../../util/topic-pattern.ts'
 import type { EventCursor } from '../formats/command.ts'
 import { type Condition, conditionOf, evaluate, leavesOf, mayHold } from './conditions.ts'

@@ -1,8 +1,8 @@
 // Turns the filter parameters of a request into those of the store.
 
+import { instantOfText } from '../../../../client/contract/instant.ts'
 import { parseQuery } from '../../../../client/contract/query/query.mjs'
 import type { Filters } from '../../../machine/search/filters.ts'
-import { instantOfText } from '../../../util/timestamp.ts'
 
 interface FilterParameters extends Omit<Filters, 'sinceMs' | 'untilMs' | 'query' | 'within'> {
   /** The schema has checked it. */

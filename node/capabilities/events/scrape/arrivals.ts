@@ -1,10 +1,10 @@
 // The topics of a pattern, and when the newest event of each was received. Forgotten events do not count.
 
+import { instantOf } from '../../../../client/contract/instant.ts'
 import { SekaliError } from '../../../../client/errors.ts'
 import { Scope } from '../../../machine/erasures/scope.ts'
 import { receivedAtMsOf } from '../../../machine/formats/command.ts'
 import type { Page, RenderEvent } from '../../../machine/queries/types.ts'
-import { instantOf } from '../../../util/timestamp.ts'
 import { TopicPattern } from '../../../util/topic-pattern.ts'
 import type { EventsApi } from '../needs.ts'
 

@@ -5,6 +5,7 @@
 // Invariant: #found has every match at the scanned positions that lies behind #after, up to #upTo.
 // A cursor carries just this state, so a scan that takes too long goes on in the next request, at any node.
 
+import { instantOf, instantOfText } from '../../../../client/contract/instant.ts'
 import {
   cursorText,
   type Key,
@@ -13,7 +14,6 @@ import {
 import type { EventCursor } from '../../../machine/formats/command.ts'
 import type { PageQuery, RenderEvent } from '../../../machine/queries/types.ts'
 import type { Filters } from '../../../machine/search/filters.ts'
-import { instantOf, instantOfText } from '../../../util/timestamp.ts'
 import { SEARCH_HOLDS_BYTES_MAX, type Search, type SearchReader, STEP_EVENTS } from './search.ts'
 
 /** Each takes about ten characters of a URL. */

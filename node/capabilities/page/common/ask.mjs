@@ -1,6 +1,8 @@
 // Sends a request from the page to its node and returns the answer. Without a good answer within
 // two seconds, it throws an error with a text for the user.
 
+import { keepDigits } from '../../../../client/contract/api/keep-digits.mjs'
+
 const ASK_TIMEOUT_MS = 2_000
 const REST_FACTOR = 10
 const REST_MS_MAX = 5_000
@@ -101,19 +103,10 @@ function refusal(response, text) {
 }
 
 /**
- * Parses JSON without changing numbers. JavaScript would round 12345678901234567890 and turn 1.10
- * into 1.1.
+ * Parses JSON without changing numbers.
  * @param {string} text
  * @returns {unknown}
  */
 export function parseExactly(text) {
-  const { rawJSON } = /** @type {{ rawJSON?: (text: string) => unknown }} */ (JSON)
-  if (rawJSON === undefined) return JSON.parse(text)
-  /** @type {(key: string, value: unknown, context?: { source?: string }) => unknown} */
-  const keepDigits = (_, value, context) => {
-    const source = context?.source
-    const changed = typeof value === 'number' && source !== undefined && String(value) !== source
-    return changed ? rawJSON(source) : value
-  }
   return JSON.parse(text, keepDigits)
 }

@@ -1,8 +1,8 @@
 // Where a new consumer group begins: from the `start` of a request to a position, and back for responses.
 
 import type { GroupSettings } from '../../../../client/contract/api/queue.ts'
+import { instantOfText } from '../../../../client/contract/instant.ts'
 import { waitForPosition } from '../../../front/http/wait.ts'
-import { instantOfText } from '../../../util/timestamp.ts'
 import type { QueueApi } from '../local/queue-service.ts'
 import type { Start } from '../replicated/ops.ts'
 

@@ -15,12 +15,12 @@ import {
   sourcesQuerySchema,
 } from '../../../../client/contract/api/queue-states.ts'
 import { isPattern } from '../../../../client/contract/api/topic.ts'
+import { instantOfText } from '../../../../client/contract/instant.ts'
 import { SekaliError } from '../../../../client/errors.ts'
 import type { Caller } from '../../../front/access/caller.ts'
 import type { Env } from '../../../front/http/env.ts'
 import { badParameter } from '../../../front/http/query.ts'
 import { query, route } from '../../../front/http/route.ts'
-import { instantOfText } from '../../../util/timestamp.ts'
 import { parseTopicPattern } from '../../../util/topic-pattern.ts'
 import { readEach, sourceOf } from '../local/due-events.ts'
 import type { QueueApi } from '../local/queue-service.ts'

@@ -125,6 +125,7 @@ test.each([
   ['status:504', 'No event has the field status. The nearest is http.status_code.'],
   ['http.staus_code:*', 'No event has the field http.staus_code. The nearest is http.status_code.'],
   ['severity:error', 'No event has the field severity. The nearest is level.'],
+  ['ohts:db', 'No event has the field ohts. The nearest is host.'],
   ['colour:red', 'No event has the field colour.'],
   ['host:Web1', 'A value must match whole, and in its case. host has values such as "web-1".'],
   ['level:loud', 'The levels are trace, debug, info, warn, error, fatal.'],

@@ -1,9 +1,10 @@
 // Payloads that JavaScript cannot hold: what a program publishes and reads as text keeps every digit and key.
 
 import { describe, expect, test } from 'vitest'
+import { endOfObject } from '../../../../client/contract/json-text.ts'
 import { encodeEvent } from '../../../../client/sdk/base/encode.ts'
 import type { PublishError } from '../../../../client/sdk/base/outcome.ts'
-import { endOfObject, PayloadJson } from '../../../../client/sdk/base/payload.ts'
+import { PayloadJson } from '../../../../client/sdk/base/payload.ts'
 import { A, B, World } from '../world.ts'
 
 const EXACT = [
@@ -62,4 +63,5 @@ test('a number that the program published as raw JSON is in the error as it was'
 
 test('half an object has no end', () => {
   expect(() => endOfObject('{"a":[1', 0)).toThrow(SyntaxError)
+  expect(() => endOfObject('{"a":"}', 0)).toThrow(SyntaxError)
 })

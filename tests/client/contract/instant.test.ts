@@ -1,9 +1,7 @@
-// RFC 3339, held against the calendar of Date where Date is strict enough. Two programs know it: the node, which reads
-// bytes, and the contract.
+// RFC 3339, held against the calendar of Date where Date is strict enough. It is read from bytes, and from text.
 
 import { describe, expect, test } from 'vitest'
-import { isInstant } from '../../../client/contract/instant.ts'
-import { instantOf } from '../../../node/util/timestamp.ts'
+import { instantOf, isInstant } from '../../../client/contract/instant.ts'
 import fc from '../../properties.ts'
 
 function instant(text: string): number {
