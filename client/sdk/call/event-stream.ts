@@ -2,7 +2,7 @@
 // a field a line, each with a colon and a space, and an empty line at the end of each item.
 //
 // With eventsource-parser, this file is only 4 lines shorter, because ids and comments come by callbacks
-// of their own. Every user would install a fourth package for it.
+// of their own. And that package is ESM only, so Jest fails with the setting of our manual.
 
 import { MEMBERS_LINE } from '../../contract/api/members.ts'
 import type { ByteStream } from '../platform/transport.ts'
