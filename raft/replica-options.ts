@@ -11,9 +11,7 @@ export interface ReplicaOptions<Result> {
   readonly transport: Transport
   readonly stateMachine: StateMachine<Result>
   readonly checkpointBytes: number
-  readonly chunkBytesMax: number
-  /** Without it, snapshots travel in whole chunks, one at a time. */
-  readonly stream?: StreamOptions
+  readonly stream: StreamOptions
   /** Delays a chunk that was read for a follower or a backup. */
   readonly beforeChunk?: (offer: Checkpoint, after: number, chunk: Chunk) => Promise<void>
   /** While this is false, the peer gets no chunk of the snapshot at `index`, and asks again. */

@@ -323,9 +323,7 @@ export class Replica<Result> {
     this.#options.beforeMessage?.()
     if (this.#stopped || this.#options.hasWithdrawn?.()) return
     const send = (answer: BulkMessage) => this.#options.transport.send(answer)
-    if (message.type === 'ChunkAsk') this.#mendIfRejected(this.#upload.asked(message, send))
-    else if (message.type === 'Chunk') this.#fatalIfRejected(this.#download.chunk(message))
-    else if (message.type === 'PiecesAsk')
+    if (message.type === 'PiecesAsk')
       this.#mendIfRejected(this.#upload.askedForPieces(message, send))
     else if (message.type === 'Piece') this.#fatalIfRejected(this.#download.piece(message))
     else this.#input(message)

@@ -20,8 +20,6 @@ export interface StreamOptions {
   readonly compress: (chunk: Bytes) => Promise<Bytes>
   /** Null for bytes that `compress` has not made. */
   readonly expand: (compressed: Bytes) => Promise<Bytes | null>
-  /** A node of an older release gets and sends whole chunks, one at a time. */
-  readonly isKnownTo: (peer: string) => boolean
 }
 
 export interface Chunk {

@@ -18,7 +18,7 @@
 //           again
 //
 // The leader writes no snapshot file. It reads the chunks as the follower takes them, and streams
-// them (snapshot-stream.ts). With a node of an older release, each ChunkAsk gets one whole Chunk.
+// them (snapshot-stream.ts).
 // After an interruption, the follower asks only for the data that it still needs.
 
 import type { BulkMessage, Checkpoint, NodeId, Ready, Session } from './core/types.ts'
@@ -31,12 +31,7 @@ type PiecesAsk = BulkMessage & { type: 'PiecesAsk' }
 
 type UploadOptions = Pick<
   ReplicaOptions<unknown>,
-  | 'stateMachine'
-  | 'chunkBytesMax'
-  | 'stream'
-  | 'beforeChunk'
-  | 'maySendSnapshot'
-  | 'onSnapshotRefused'
+  'stateMachine' | 'stream' | 'beforeChunk' | 'maySendSnapshot' | 'onSnapshotRefused'
 >
 
 type OfferAgain = (lacking: Ready['offers'][number]) => Promise<void>
@@ -44,8 +39,6 @@ type OfferAgain = (lacking: Ready['offers'][number]) => Promise<void>
 interface Offer {
   readonly session: Session
   readonly checkpoint: Checkpoint
-  after: number
-  busy: boolean
   /** The newest of this session. No stream begins twice: its pieces could differ. */
   stream: number
   sender: PieceSender | null
@@ -67,7 +60,7 @@ export class SnapshotUpload {
     const last = this.#offers.get(peer)
     const { stream, sender } = last?.session === session ? last : { stream: 0, sender: null }
     this.#offers.set(peer, {
-      ...{ session, checkpoint, after: 0, busy: false, stream, ticksSinceAsked: 0 },
+      ...{ session, checkpoint, stream, ticksSinceAsked: 0 },
       // The follower takes the same index for the same offer, and goes on with its stream.
       sender: last?.checkpoint.index === checkpoint.index ? sender : null,
     })
@@ -93,7 +86,7 @@ export class SnapshotUpload {
   async askedForPieces(ask: PiecesAsk, send: Send): Promise<void> {
     const { stream, onSnapshotRefused } = this.#options
     const offer = this.#offers.get(ask.from)
-    if (offer?.session !== ask.session || offer.checkpoint.index !== ask.index || !stream) return
+    if (offer?.session !== ask.session || offer.checkpoint.index !== ask.index) return
     offer.ticksSinceAsked = 0
     if (ask.stream > offer.stream && ask.received === 0) {
       if (ask.refused) onSnapshotRefused?.(ask.from)
@@ -134,33 +127,9 @@ export class SnapshotUpload {
     return sender
   }
 
-  async asked(ask: BulkMessage & { type: 'ChunkAsk' }, send: Send): Promise<void> {
-    const offer = this.#offers.get(ask.from)
-    if (offer === undefined || offer.session !== ask.session || offer.busy) return
-    offer.busy = true
-    offer.ticksSinceAsked = 0
-    const beginsAgain = ask.after < offer.after
-    if (beginsAgain) this.#options.onSnapshotRefused?.(ask.from)
-    offer.after = ask.after
-    try {
-      const chunk = await this.read(offer.checkpoint, ask.after, this.#options.chunkBytesMax)
-      const isOutdated = chunk.data.length === 0
-      if (isOutdated) return await this.#offerAgain({ peer: ask.from, session: ask.session })
-      if (!this.#maySend(ask.from, offer.checkpoint)) return
-      const { from, to, term, session, after } = ask
-      send({ type: 'Chunk', from: to, to: from, term, session, after, ...chunk })
-    } finally {
-      offer.busy = false
-    }
-  }
-
-  async read(
-    offer: Checkpoint,
-    after: number,
-    bytesMax = (this.#options.stream ?? this.#options).chunkBytesMax,
-  ): Promise<Chunk> {
-    const { beforeChunk, stateMachine } = this.#options
-    const chunk = await stateMachine.readChunk(offer, after, bytesMax)
+  async read(offer: Checkpoint, after: number): Promise<Chunk> {
+    const { beforeChunk, stateMachine, stream } = this.#options
+    const chunk = await stateMachine.readChunk(offer, after, stream.chunkBytesMax)
     if (beforeChunk !== undefined) await beforeChunk(offer, after, chunk)
     return chunk
   }
@@ -180,7 +149,7 @@ type Install = NonNullable<Ready['install']>
 
 interface DownloadOptions {
   readonly stateMachine: StateMachine<unknown>
-  readonly stream?: StreamOptions | undefined
+  readonly stream: StreamOptions
   readonly self: NodeId
   readonly send: Send
   readonly askAgainTicks: number
@@ -194,7 +163,7 @@ interface DownloadOptions {
 export class SnapshotDownload {
   readonly #options: DownloadOptions
   #install: Install | null = null
-  /** Null until the next ask begins a stream, and for a sender that knows none. */
+  /** Null until the next ask begins a stream. */
   #receiver: PieceReceiver | null = null
   #streams = 0
   /** Its snapshot had a wrong digest, and no piece has shown yet that it knows. */
@@ -231,15 +200,6 @@ export class SnapshotDownload {
     })
   }
 
-  chunk(message: BulkMessage & { type: 'Chunk' }): Promise<void> {
-    const install = this.#install
-    if (install === null || message.from !== install.from) return Promise.resolve()
-    if (message.session !== install.session || this.#isPaused) return Promise.resolve()
-    return this.#inOrderFor(install, async () => {
-      if (message.after === this.#lastReceived) await this.#installChunk(install, message)
-    })
-  }
-
   async piece(message: BulkMessage & { type: 'Piece' }): Promise<void> {
     const [install, receiver] = [this.#install, this.#receiver]
     if (message.from !== install?.from || message.session !== install.session) return
@@ -252,7 +212,7 @@ export class SnapshotDownload {
     const installNext = async (): Promise<void> => {
       if (this.#receiver !== receiver) return
       const { next, data: compressed } = receiver.take()
-      const data = await this.#options.stream!.expand(compressed)
+      const data = await this.#options.stream.expand(compressed)
       if (this.#install !== install) return
       if (data === null) this.giveUp()
       else await this.#installChunk(install, { next, data })
@@ -375,13 +335,9 @@ export class SnapshotDownload {
 
   #ask({ from, session, checkpoint }: Install, again = false): void {
     this.#ticksSinceAsked = 0
-    const { self, send, stream, askAgainTicks } = this.#options
+    const { self, send, askAgainTicks } = this.#options
     const { term, index } = checkpoint
     const ask = { from: self, to: from, term, session, after: this.#lastReceived }
-    if (stream?.isKnownTo(from) !== true) {
-      this.#receiver = null
-      return send({ type: 'ChunkAsk', ...ask })
-    }
     this.#receiver ??= new PieceReceiver(++this.#streams, askAgainTicks)
     const { stream: number, window } = this.#receiver
     const refused = this.#refusedSender === from

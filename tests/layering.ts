@@ -25,11 +25,11 @@ export const ORDER: Readonly<Record<string, string>> = {
     'contract/ errors.ts sdk/platform/ sdk/base/ sdk/call/ publisher.ts sdk/publish/ sdk/outbox/ sdk/locks/ ' +
     'sdk/cache/ sdk/work/ sdk/push/ sdk/queue/ sdk/retention/ sdk/ sdk/read/ sdk/shards/ sdk/target/ ./',
   'client/contract': './ logs/ query/ api/ files/',
-  node: 'util/ data-dir/entries.ts leveldb/ machine/ config/ peers/ background/ front/ capabilities/ group/ data-dir/ assembly/ ./',
+  node: 'util/ data-dir/entries.ts leveldb/ machine/ config/ peers/ background/ front/ capabilities/ group/ data-dir/ legacy/first-release/ legacy/ assembly/ ./',
   'node/front': 'access/ admission/ metrics/ api.ts http/ ingest/',
   'node/capabilities':
     'backup/ locks/ events/ logs/ cache/ queue/ members/ operate/ retention/ hooks/ page/ ./',
-  'node/data-dir': 'first-release/ ./ restore/',
+  'node/data-dir': './ restore/',
   'node/machine':
     'digest-sum.ts erasures/ records/contract.ts formats/ records/ images.ts packs/ state-options.ts ids/ events/ search/ columns/ cold/ purge/ queries/ ./',
   'node/capabilities/queue': 'replicated/ local/ routes/ ./',
@@ -89,7 +89,11 @@ const FOR_REPLICATED = [
   'node/util/',
   'node/machine/records/contract.ts',
   'node/machine/formats/',
+  'node/legacy/replay-rules.ts',
 ]
+
+/** It has a part for each layer, so every folder of the node may import it. */
+const LEGACY = 'node/legacy/'
 
 /** Clock, random, waiting and the outside world: the core is handed these or does without. */
 const FORBIDDEN_IN_CORE: ReadonlySet<string> = new Set([
@@ -191,6 +195,7 @@ function importFaults(
     }
     if (target.split('/')[0] !== file.split('/')[0]) return isAmong(others, target)
     if (place === REPLICATED) return isAmong(FOR_REPLICATED, target)
+    if (target.startsWith(LEGACY)) return true
     const other = longestAmong(PLACES, target)!
     return PLACES.indexOf(other) <= PLACES.indexOf(place) && !isBehindDoor(file, target, sources)
   }

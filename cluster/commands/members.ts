@@ -32,8 +32,6 @@ import { say } from './common/terminal.ts'
 const CONNECT_MS = 15_000
 const REST_MS = 120_000
 const POLL_MS = 200
-/** A cluster that uses this log format has no node with fixed members. */
-const MEMBERS_LOG_FORMAT = 4
 const LEADER_MS = 1_000
 /** A healthy successor is promoted sooner than this. */
 const NOTICE_MS = 2_000
@@ -65,7 +63,7 @@ class Members {
       const cause = this.#tries.last?.cause
       // The SDK would repeat these, but every node says the same until an operator acts.
       const code = cause instanceof SekaliError ? cause.code : null
-      if (code === 'limit_reached' || code === 'upgrading') throw cause
+      if (code === 'limit_reached') throw cause
       complaints.retrying(retry)
     }
     const onWarning = complaints.warning
@@ -133,45 +131,29 @@ class Members {
     this.#connection.ports.transport.close()
   }
 
-  /** Waits for the upgrade, and then for the node. Also returns the cluster as it was before. */
+  /** Waits for the node. Also returns the cluster as it was before. */
   async #storeWhenPossible(change: Change): Promise<{ before: Cluster; stored: MemberChange }> {
-    const startMs = performance.now()
-    const told = new Set<string>()
-    let upgradedMs = startMs
-    for (let before = await this.#cluster(); ;) {
+    const untilMs = performance.now() + (change.waitMs ?? CONNECT_MS)
+    const before = await this.#cluster()
+    for (let isTold = false; ; isTold = true) {
       try {
-        return { before, stored: await this.#store(change, before) }
+        return { before, stored: await this.#store(change) }
       } catch (error) {
+        if (!(error instanceof SekaliError) || error.code !== 'not_connected') throw error
         // With a field, the node is connected and has a wrong setting.
-        if (!(error instanceof SekaliError) || error.facts.field !== undefined) throw error
-        const isUpgrading = error.code === 'upgrading'
-        if (!isUpgrading && error.code !== 'not_connected') throw error
-        const nowMs = performance.now()
-        // When no node is behind, the cluster switches by itself.
-        if (error.facts.behind?.length === 0) upgradedMs = Math.min(nowMs, startMs + REST_MS)
-        const untilMs = change.waitMs === null ? upgradedMs + CONNECT_MS : startMs + change.waitMs
-        if (nowMs >= untilMs) throw error
-        const reason = isUpgrading ? `the upgrade: ${error.message}` : `${change.id} to connect`
-        if (!told.has(reason)) say(`waiting for ${reason}`)
-        told.add(reason)
+        if (error.facts.field !== undefined || performance.now() >= untilMs) throw error
+        if (!isTold) say(`waiting for ${change.id} to connect`)
       }
       await sleep(POLL_MS)
-      if (before.may_fail === undefined) before = await this.#cluster()
     }
   }
 
-  async #store({ action, id }: Change, before: Cluster): Promise<MemberChange> {
-    if (before.may_fail === undefined) {
-      const detail = `${before.node_id} runs a release with fixed members: upgrade first`
-      throw new SekaliError('upgrading', detail)
-    }
+  async #store({ action, id }: Change): Promise<MemberChange> {
     const request =
       `${action === 'add' ? 'PUT' : 'DELETE'} /members/${encodeURIComponent(id)}` as const
-    // Another node may run a release without this route.
-    const node = before.log_format < MEMBERS_LOG_FORMAT ? before.node_id : undefined
     this.#tries = new Tries()
     try {
-      return await this.#connection.ask(request, memberChangeSchema, { tries: this.#tries, node })
+      return await this.#connection.ask(request, memberChangeSchema, { tries: this.#tries })
     } catch (error) {
       if (!(error instanceof SekaliError) || error.code !== 'outcome_unknown') throw error
       throw new CommandError('the change may or may not be stored; repeat the command')

@@ -536,10 +536,10 @@ groups:
           severity: warning
         annotations:
           summary: 'The room for rules of retention is nearly full.'
-          description: 'When it is full, no new rule can be set. In log format 2, nothing can be erased either.'
+          description: 'When it is full, no new rule can be set.'
           runbook: >-
-            In log format 2, upgrade all nodes and remove LOG_FORMAT_MAX. Otherwise, removed rules with
-            exceptions or expired ids take the room: change a wider rule so that it forgets their events and ids, too.
+            Removed rules with exceptions or expired ids take the room:
+            change a wider rule so that it forgets their events and ids, too.
 
       # In the links to the page of jobs, write the address at which people reach sekali.
       - alert: SekaliMessagesDead

@@ -9,6 +9,8 @@ import type { Roll } from '../group/membership/roll.ts'
 import type { Log } from '../util/log.ts'
 
 const SECRET = `CLUSTER_SECRET of at least ${SECRET_CHARACTERS_MIN} characters`
+const FORMAT_REMEDY =
+  'upgrade the older node, or remove its LOG_FORMAT_MAX. A cluster from before 0.8 needs 0.8 first, or one stop of all nodes'
 
 /** `isEmpty`: this node has no log. */
 export function logNote(log: Log, config: Config, note: TransportNote, isEmpty: boolean): void {
@@ -25,6 +27,7 @@ export function logNote(log: Log, config: Config, note: TransportNote, isEmpty: 
 function hintFor(config: Config, { type, reason }: TransportNote, isEmpty: boolean): string | null {
   if (!admitsPeers(config)) return `this node admits no other node without a ${SECRET}`
   if (reason === 'conflict') return 'no log is shared with it: correct SHARD, SHARD_PLACES or PEERS'
+  if (reason === 'format') return FORMAT_REMEDY
   if (type === 'refusedByPeer' && reason === 'removed') {
     return 'ask `sekali members` at the cluster. If this node is no member, stop it and delete its data. If it is one, that peer is left from a cluster that was replaced: stop the peer'
   }
@@ -33,7 +36,7 @@ function hintFor(config: Config, { type, reason }: TransportNote, isEmpty: boole
     return 'the peer must run, listen on this address (PEER_HOST), and have the same CLUSTER_SECRET'
   }
   if (type !== 'refusedByPeer' || !['unknown_node', 'other_members'].includes(reason)) return null
-  return `nodes that found a cluster need the same names in PEERS; a running cluster admits new nodes once it uses log format 4 and has a ${SECRET}`
+  return `nodes that found a cluster need the same names in PEERS; a running cluster admits new nodes if it has a ${SECRET}`
 }
 
 /** Of two nodes on different machines, one may have told an address that works only on its own. */

@@ -3,6 +3,7 @@
 // A node dials the members that it knows, and every node of its cluster that has dialled it: after an
 // absence, it may not know the leader. While its log is empty, it also dials all of PEERS.
 
+import type { Formats } from '../../raft/transport/handshake.ts'
 import type { TransportNote } from '../../raft/transport/notes.ts'
 import { TcpTransport } from '../../raft/transport/tcp-transport.ts'
 import type { ClusterView } from '../capabilities/operate/overview/cluster-view.ts'
@@ -17,7 +18,8 @@ import {
 } from '../config/shard.ts'
 import type { Links as AgreementLinks, OnReport } from '../data-dir/restore/agreement.ts'
 import type { Group } from '../group/group.ts'
-import { FIRST_LOG_FORMAT, NEWEST_LOG_FORMAT } from '../machine/formats/log-format.ts'
+import { FIRST_LOG_FORMAT } from '../legacy/log-formats.ts'
+import { NEWEST_LOG_FORMAT, OLDEST_SERVED_LOG_FORMAT } from '../machine/formats/log-format.ts'
 import { PeerAddresses } from '../peers/peer-addresses.ts'
 import { decodeReport, encodeReport } from '../peers/report.ts'
 import type { Assembly } from './assembly.ts'
@@ -29,8 +31,6 @@ import {
   peersWarning,
 } from './link-advice.ts'
 import { type Removal, removalBy } from './removal.ts'
-
-type Formats = () => { readonly min: number; readonly max: number }
 
 const ANNEX = 'addresses'
 /** A new link, and a change of the members or of an address, is followed by the next tick. */
@@ -82,7 +82,11 @@ export class Links {
   forRestore(store: string, onReport: OnReport): AgreementLinks {
     const transport = new TcpTransport({
       ...{ ...this.#options(), store, onReport },
-      formats: () => ({ min: FIRST_LOG_FORMAT, max: NEWEST_LOG_FORMAT }),
+      formats: () => ({
+        min: FIRST_LOG_FORMAT,
+        max: NEWEST_LOG_FORMAT,
+        served: OLDEST_SERVED_LOG_FORMAT,
+      }),
       onStrangerReport: (peer, report) => {
         if (decodeReport(report)?.leader_id) onReport(peer, report)
       },
@@ -95,7 +99,7 @@ export class Links {
     }
   }
 
-  forRaft(formats: Formats): TcpTransport {
+  forRaft(formats: () => Formats): TcpTransport {
     this.#transport = new TcpTransport({
       ...this.#options(),
       store: '',

@@ -3,6 +3,7 @@
 import { z } from 'zod'
 import { STATE_NAME } from '../../client/contract/files/backup-folder.ts'
 import { LOCAL_PATH, looksRemote } from '../../client/contract/files/local-path.ts'
+import { OLDEST_SERVED_LOG_FORMAT } from '../machine/formats/log-format.ts'
 import { LOG_LEVELS } from '../util/log.ts'
 import { LIMITS } from './limits.ts'
 import { isNodeId, NODE_ID_RULE, parsePeers } from './peers.ts'
@@ -107,7 +108,7 @@ export const VARIABLES = z.object({
   TLS_CLIENT_CA_FILE: localPath.optional(),
   SHARD: shardNumber.optional(),
   SHARD_PLACES: shardPlaces.optional(),
-  LOG_FORMAT_MAX: number(1, LOG_FORMAT_LIMIT).default(LOG_FORMAT_LIMIT),
+  LOG_FORMAT_MAX: number(OLDEST_SERVED_LOG_FORMAT, LOG_FORMAT_LIMIT).default(LOG_FORMAT_LIMIT),
   FSYNC: z.enum(['on', 'off'], "must be 'on' or 'off'").default('on'),
   QUICK_DUPLICATES: z.enum(['on', 'off'], "must be 'on' or 'off'").default('off'),
   DISK_RESERVE_BYTES: number(0, Number.MAX_SAFE_INTEGER).optional(),

@@ -3,10 +3,10 @@
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { realFiles } from '../../raft/log/files.ts'
+import { isOfFirstRelease } from '../legacy/first-release/detect.ts'
 import { liveTablesIn } from '../leveldb/manifest.ts'
 import { isDataFile } from '../leveldb/store-files.ts'
 import { ENTRY, isGivenUpStore } from './entries.ts'
-import { isOfFirstRelease } from './first-release/detect.ts'
 import type { Purpose, Rescue } from './steps.ts'
 
 export interface Listing {

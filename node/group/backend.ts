@@ -5,12 +5,7 @@ import type { Member, UnreadyReason } from '../../client/contract/api/state.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Replica } from '../../raft/replica.ts'
 import { HistoryMachine } from '../capabilities/backup/index.ts'
-import {
-  MEMBERS,
-  MEMBERS_LOG_FORMAT,
-  MembersMachine,
-  type MembersOp,
-} from '../capabilities/members/index.ts'
+import { MEMBERS, MembersMachine, type MembersOp } from '../capabilities/members/index.ts'
 import type {
   Backend as Api,
   ProcessFacts,
@@ -19,13 +14,9 @@ import type {
   Snapshot,
   Standing,
 } from '../front/api.ts'
-import { withFirstFingerprints } from '../front/ingest/first-fingerprints.ts'
+import { withFirstFingerprints } from '../legacy/first-fingerprints.ts'
 import type { EncodedEvents } from '../machine/formats/command.ts'
-import {
-  BASIS_LOG_FORMAT,
-  JOBS_LOG_FORMAT,
-  QUICK_DUPLICATES_LOG_FORMAT,
-} from '../machine/formats/log-format.ts'
+import { OLDEST_SERVED_LOG_FORMAT } from '../machine/formats/log-format.ts'
 import type { EntryOutcome, EntryResult } from '../machine/formats/results.ts'
 import type { EventReader, StoreStats } from '../machine/queries/types.ts'
 import type { AddressedOp } from '../machine/records/contract.ts'
@@ -73,7 +64,7 @@ export type Consensus = Pick<
 const OWN_REQUEST_MS = 5_000
 
 export interface BackendOptions
-  extends Omit<RequestQueueOptions, 'proposer' | 'waiters' | 'clock'>,
+  extends Omit<RequestQueueOptions, 'proposer' | 'waiters' | 'clock' | 'isServed' | 'obstacle'>,
     Omit<QuorumClockOptions, 'voters'>,
     Omit<FormatUpgradeOptions, 'propose' | 'members'>,
     Omit<PreferredLeaderOptions, 'staying'>,
@@ -117,6 +108,7 @@ export class Backend implements Api {
   readonly #otherWaiters: (() => number)[] = []
   #newestLeaderTerm = 0
   #forwarded = 0
+  #wasServed = false
   #cachedStanding: Standing | null = null
   #cachedFor: StoreStats | null = null
 
@@ -144,7 +136,11 @@ export class Backend implements Api {
     const roundTripMs = (peer: string): number | null => this.roundTrips.msOf(peer)
     const clock = new QuorumClock({ ...options, roundTripMs, voters: () => roll.voters })
     this.quorumClock = clock
-    this.#requests = new RequestQueue({ ...options, proposer, clock, waiters: this.#waiters })
+    this.#requests = new RequestQueue({
+      ...{ ...options, proposer, clock, waiters: this.#waiters },
+      isServed: () => this.formats.isServed,
+      obstacle: () => this.standing().leader && this.formats.refusal([], OLDEST_SERVED_LOG_FORMAT),
+    })
     const propose = (data: Uint8Array) => replica.propose(data).done
     this.#readiness = new Readiness(replica, options)
     this.#clock = new ClusterClock({ ...options, propose })
@@ -171,12 +167,12 @@ export class Backend implements Api {
   tick(): void {
     const nowMs = this.#options.monotonicMs()
     const { leader, role, term } = this.standing()
-    if (role === 'leader' && !this.#stopping && !this.#replica.rebuilding) {
+    if (this.#leads) {
       this.#clock.tick(term)
       this.formats.tick(term)
       this.#preferredLeader.tick(term)
     }
-    if (this.#options.records.format >= MEMBERS_LOG_FORMAT) this.#followWishes(role === 'leader')
+    if (this.formats.isServed) this.#followWishes(role === 'leader')
     this.#readiness.tick(nowMs)
     if (leader !== null) {
       const isNewLeader = term > this.#newestLeaderTerm
@@ -190,6 +186,18 @@ export class Backend implements Api {
 
   get #stopping(): boolean {
     return this.#readiness.phase === 'stopping' || this.#options.isRescue === true
+  }
+
+  get #leads(): boolean {
+    return this.standing().role === 'leader' && !this.#stopping && !this.#replica.rebuilding
+  }
+
+  /** Requests wait for this raise, so it does not wait for a tick. */
+  #leaveOldFormat(): void {
+    const { isServed } = this.formats
+    if (!isServed && this.#leads) this.formats.tick(this.standing().term)
+    if (isServed && !this.#wasServed) this.#replica.wake()
+    this.#wasServed = isServed
   }
 
   #followWishes(leads: boolean): void {
@@ -207,6 +215,7 @@ export class Backend implements Api {
 
   moved(): void {
     this.#cachedStanding = null
+    this.#leaveOldFormat()
     this.#clock.follow(() => this.standing())
     if (this.#waiters.size > 0) this.#waiters.check()
     for (const listener of this.#listeners) listener()
@@ -265,13 +274,12 @@ export class Backend implements Api {
   }
 
   get #mayAnswerAlone(): boolean {
-    if (this.#options.records.format < QUICK_DUPLICATES_LOG_FORMAT) return false
     const refusal = this.#readiness.writeRefusal(true) ?? this.#readiness.doubtRefusal()
     return refusal === null && this.unready().length === 0
   }
 
   async #stampRunTimes(batch: EncodedEvents, deadlineMs: number): Promise<void> {
-    const refusal = this.#readiness.writeRefusal(true) ?? this.formats.refusal([], JOBS_LOG_FORMAT)
+    const refusal = this.#readiness.writeRefusal(true)
     if (refusal !== null) throw refusal
     if (!(await this.#waiters.until(deadlineMs, () => this.quorumClock.majorityMs > 0)))
       throw new SekaliError('no_leader', 'this node has heard no majority; nothing is stored')
@@ -308,7 +316,7 @@ export class Backend implements Api {
 
   /** The ops of a request are atomic, so one basis is enough (machine/basis.ts). */
   #withBasis(ops: readonly AddressedOp[], place: number): readonly AddressedOp[] {
-    if (place === -1 || this.#options.records.format < BASIS_LOG_FORMAT) return ops
+    if (place === -1) return ops
     const { appliedIndex, lastPosition, digest } = this.events.stats()
     const [capability, op] = ops[place]!
     return ops.with(place, [capability, op, [appliedIndex, lastPosition, digest]])
@@ -504,7 +512,8 @@ export class Backend implements Api {
   }
 
   unready(): readonly UnreadyReason[] {
-    return this.#readiness.reasons(this.standing().appliedIndex)
+    const reasons = this.#readiness.reasons(this.standing().appliedIndex)
+    return reasons.length > 0 || this.formats.isServed ? reasons : ['behind']
   }
 
   get isStalled(): boolean {

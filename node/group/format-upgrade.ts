@@ -1,8 +1,13 @@
 // Switches the cluster to a new log format after an upgrade. After that, the old release does not
 // work any more. So the switch happens only when all nodes have had the new release for a minute.
+//
+// A format in which no node serves is left at once, without the members that are away: they may never
+// come back, and no node with an older release is admitted.
 
 import { SekaliError } from '../../client/errors.ts'
+import type { Formats } from '../../raft/transport/handshake.ts'
 import { encodeRaise } from '../machine/formats/entry.ts'
+import { OLDEST_SERVED_LOG_FORMAT } from '../machine/formats/log-format.ts'
 import type { AddressedOp } from '../machine/records/contract.ts'
 import type { ReplicatedRecords } from '../machine/records/replicated-records.ts'
 
@@ -28,16 +33,21 @@ export class FormatUpgrade {
   readonly #options: FormatUpgradeOptions
   #knownByAll = { format: 0, term: 0, sinceMs: 0, isFirstMeeting: true }
   #hasMetAll = false
-  #isProposed = false
+  #proposed = 0
 
   constructor(options: FormatUpgradeOptions) {
     this.#options = options
   }
 
-  get own(): { readonly min: number; readonly max: number } {
+  get own(): Formats {
     const { records, logFormatMax = Number.POSITIVE_INFINITY } = this.#options
     const min = records.format
-    return { min, max: Math.max(min, Math.min(records.newestFormat, logFormatMax)) }
+    const max = Math.max(min, Math.min(records.newestFormat, logFormatMax))
+    return { min, max, served: OLDEST_SERVED_LOG_FORMAT }
+  }
+
+  get isServed(): boolean {
+    return this.#options.records.format >= OLDEST_SERVED_LOG_FORMAT
   }
 
   newestOf(member: string): number | null {
@@ -55,14 +65,16 @@ export class FormatUpgrade {
     if (format !== this.#knownByAll.format || term !== this.#knownByAll.term) {
       this.#knownByAll = { format, term, sinceMs: nowMs, isFirstMeeting: !this.#hasMetAll }
       this.#hasMetAll ||= format > 0
-      this.#isProposed = false
+      this.#proposed = 0
     }
     const isNewCluster = this.#knownByAll.isFirstMeeting && term === records.firstEntryTerm
-    const mayRaise = isNewCluster || nowMs - this.#knownByAll.sinceMs >= formatKnownForMs
-    if (format <= min || this.#isProposed || !mayRaise) return
-    this.#isProposed = true
+    const isDue = nowMs - this.#knownByAll.sinceMs >= formatKnownForMs
+    const mayRaise = isNewCluster || isDue || !this.isServed
+    const next = Math.max(OLDEST_SERVED_LOG_FORMAT, mayRaise ? format : 0)
+    if (next <= Math.max(min, this.#proposed)) return
+    this.#proposed = next
     // The proposal fails only if the leader changes or stops. Then the next leader proposes again.
-    propose(encodeRaise({ term, format })).catch(() => {})
+    propose(encodeRaise({ term, format: next })).catch(() => {})
   }
 
   refusal(ops: readonly AddressedOp[], formatMin = 0): SekaliError | null {

@@ -25,6 +25,8 @@ type ForBackend = Omit<BackendOptions, 'replica' | 'events' | 'records' | 'dispu
 export interface GroupOptions extends ForReplica, ForBackend, Omit<MachineOptions, 'monotonicMs'> {
   readonly raft: Omit<RaftConfig, 'id'>
   readonly database: Database
+  /** Of a snapshot, before it is compressed. */
+  readonly chunkBytesMax: number
   readonly watched?: (machine: StateMachine<EntryResult>) => StateMachine<EntryResult>
   /** The store of this node is intact, and has other events than those of a majority with this peer. */
   readonly onDiverged?: (peer: string) => void

@@ -26,8 +26,8 @@ const APPLY_BYTES_MAX = MIB
 const RECENT_ENTRIES_BYTES_MAX = 2 * MIB
 const CHUNK_BYTES_MAX = 192 * 1024
 
-export interface RaftSettings
-  extends Pick<ReplicaOptions<never>, 'chunkBytesMax' | 'diskHangTicks' | 'storeTicks'> {
+export interface RaftSettings extends Pick<ReplicaOptions<never>, 'diskHangTicks' | 'storeTicks'> {
+  readonly chunkBytesMax: number
   readonly tickMs: number
   readonly smallEntriesMax: number
   readonly quickDuplicates: boolean

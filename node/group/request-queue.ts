@@ -70,6 +70,10 @@ export interface RequestQueueOptions {
   readonly frameBytesMax: number
   readonly clock: Pick<QuorumClock, 'isKnown' | 'nowMs'>
   readonly drawSalt: () => Uint8Array
+  /** Until the cluster has a log format in which nodes serve, requests wait. */
+  readonly isServed: () => boolean
+  /** Why a request has waited until its deadline, if not for a leader. */
+  readonly obstacle: () => SekaliError | null
 }
 
 export class RequestQueue {
@@ -112,7 +116,7 @@ export class RequestQueue {
     while (this.#queue.length > 0 && nowMs >= this.#queue[0]!.deadlineMs) {
       const request = this.#queue.shift()!
       this.#queuedBytes -= request.bytes
-      request.reject(noLeader(request))
+      request.reject(this.#options.obstacle() ?? noLeader(request))
     }
   }
 
@@ -134,7 +138,7 @@ export class RequestQueue {
   /** Proposes what has arrived since the last turn of the replica. Returns whether there was anything. */
   gather(): boolean {
     const before = this.#entriesInFlight
-    while (this.#mayPropose && this.#options.clock.isKnown) {
+    while (this.#mayPropose && this.#options.clock.isKnown && this.#options.isServed()) {
       const requests = this.#takeTogether()
       const bytes = requests.reduce((sum, request) => sum + request.bytes, 0)
       this.#proposedMs = this.#nowMs

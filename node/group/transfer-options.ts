@@ -2,7 +2,6 @@
 
 import { compressedChunk, expandedChunk } from '../../client/contract/files/compressed-chunk.ts'
 import type { ReplicaOptions } from '../../raft/replica-options.ts'
-import { COMPRESSED_COPIES_LOG_FORMAT } from '../machine/formats/log-format.ts'
 import { decodeState } from '../machine/formats/state.ts'
 import { decodeTotals } from '../machine/formats/totals.ts'
 import { ZSTD_IN_PLACE, type Zstd } from '../machine/packs/zstd.ts'
@@ -20,18 +19,16 @@ export type TransferOptions = Pick<
 interface Settings {
   readonly chunkBytesMax: number
   readonly zstd?: Zstd
-  readonly newestFormatOf: (peer: string) => number | null
 }
 
 export function transferOptions(settings: Settings, pace: ChunkPace | null): TransferOptions {
-  const { chunkBytesMax, zstd = ZSTD_IN_PLACE, newestFormatOf } = settings
+  const { chunkBytesMax, zstd = ZSTD_IN_PLACE } = settings
   return {
     stream: {
       chunkBytesMax: STREAMED_CHUNK_FACTOR * chunkBytesMax,
       pieceBytesMax: Math.min(SNAPSHOT_PIECE_BYTES_MAX, chunkBytesMax),
       compress: (chunk) => compressedChunk(chunk, zstd.compress),
       expand: (compressed) => expandedChunk(compressed, zstd.decompress),
-      isKnownTo: (peer) => (newestFormatOf(peer) ?? 0) >= COMPRESSED_COPIES_LOG_FORMAT,
     },
     ...(pace && {
       async beforeChunk(offer, after, { next, data }) {

@@ -1,8 +1,8 @@
 // The database as the rest of the node sees it. Each value has a checksum, which is added at each
 // write, and checked and removed at each read. Nothing that is damaged gets further than this file.
 
+import { type Conversion, openConversion } from '../legacy/conversion.ts'
 import { checked, withChecksum } from './checksums.ts'
-import { type Conversion, openConversion } from './conversion.ts'
 import type { Database, KeyRange, SortedStore, StoreBatch, StoreIterator } from './sorted-store.ts'
 
 export class CheckedStore implements SortedStore {

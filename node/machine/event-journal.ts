@@ -2,6 +2,7 @@
 // A `state` sums up all events to a position: the position itself, a digest and counters.
 
 import { SekaliError } from '../../client/errors.ts'
+import { JOBS_LOG_FORMAT, RUNS_LOG_FORMAT } from '../legacy/log-formats.ts'
 import { FORMAT_WITH_RUNS, FORMAT_WITH_SCHEDULE } from '../leveldb/marks.ts'
 import type { Database, SortedStore } from '../leveldb/sorted-store.ts'
 import { TimeSlices } from '../util/time-slices.ts'
@@ -22,7 +23,6 @@ import { type Chunk, readChunk } from './events/snapshot-chunk.ts'
 import { type EventCursor, openCommand } from './formats/command.ts'
 import { rethrowFromStore } from './formats/damage.ts'
 import { CONTENT_RANGES } from './formats/keys.ts'
-import { JOBS_LOG_FORMAT, RUNS_LOG_FORMAT } from './formats/log-format.ts'
 import { decodeTotals, EMPTY_TOTALS, encodeTotals, type Totals } from './formats/totals.ts'
 import { KeyFilter } from './ids/key-filter.ts'
 import { Packs } from './packs/packs.ts'

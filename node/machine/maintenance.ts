@@ -2,6 +2,7 @@
 // columns and packing. None of it changes a result of apply. node/background/ decides when a step runs.
 
 import type { Entry, Index } from '../../raft/core/types.ts'
+import { JOBS_LOG_FORMAT, PACKS_LOG_FORMAT, RUNS_LOG_FORMAT } from '../legacy/log-formats.ts'
 import { isOfFilter } from '../leveldb/key-kinds.ts'
 import {
   batchesOf,
@@ -14,11 +15,6 @@ import type { ColdWork } from './cold/cold-blocks.ts'
 import { Scope } from './erasures/scope.ts'
 import type { EventJournal } from './event-journal.ts'
 import { Scrubber } from './events/scrubber.ts'
-import {
-  COLUMNS_LOG_FORMAT,
-  PACKS_LOG_FORMAT,
-  SHORT_FINGERPRINTS_LOG_FORMAT,
-} from './formats/log-format.ts'
 import type { Totals } from './formats/totals.ts'
 import { IMAGE_KEYS } from './images.ts'
 import { lastWithForgotten } from './purge/log-search.ts'
@@ -146,7 +142,7 @@ export class Maintenance {
     for (const [, to] of cuts.all()) purgedSpans.add(blocks.spanOf(to).from)
     return {
       last,
-      mayIndex: format >= COLUMNS_LOG_FORMAT,
+      mayIndex: format >= RUNS_LOG_FORMAT,
       forgottenTo: cuts.upToFor(ALL_TOPICS),
       purgedSpans,
     }
@@ -295,7 +291,7 @@ export class Maintenance {
       purge.next({
         cuts: records.cuts,
         applied: state.appliedIndex(),
-        shortens: records.format >= SHORT_FINGERPRINTS_LOG_FORMAT,
+        shortens: records.format >= JOBS_LOG_FORMAT,
         recorded: state.recordedIndex(),
         stepEvents: state.purgeStepEvents,
         betweenEntries: state.betweenEntries,

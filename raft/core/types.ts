@@ -168,14 +168,6 @@ export type PeerMessage = Envelope &
 
 export type BulkMessage = Envelope &
   (
-    | { readonly type: 'ChunkAsk'; readonly session: Session; readonly after: number }
-    | {
-        readonly type: 'Chunk'
-        readonly session: Session
-        readonly after: number
-        readonly next: number
-        readonly data: Bytes
-      }
     | {
         readonly type: 'PiecesAsk'
         readonly session: Session

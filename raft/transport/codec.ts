@@ -81,8 +81,6 @@ const MESSAGES: {
     seen: orNull(group({ term: count, match: entryId })),
     commit: count,
   }),
-  ChunkAsk: group({ session: count, after: count }),
-  Chunk: group({ session: count, after: count, next: count, data: bytes }),
   NeedSnapshot: group({}),
   Invite: group({
     founders: listOf(MEMBERS_MAX, node),
@@ -103,9 +101,15 @@ const MESSAGES: {
   }),
   Piece: group({ session: count, stream: count, number: count, next: orNull(count), data: bytes }),
 }
-const TYPES = Object.keys(MESSAGES) as MessageType[]
+/** By their numbers on the wire, from 1. No message has the numbers 20 and 21. */
+const TYPES = (Object.keys(MESSAGES) as (MessageType | undefined)[]).toSpliced(
+  19,
+  0,
+  undefined,
+  undefined,
+)
 
-const LARGE: ReadonlySet<MessageType> = new Set(['Append', 'Propose', 'Chunk', 'Piece'])
+const LARGE: ReadonlySet<MessageType> = new Set(['Append', 'Propose', 'Piece'])
 
 export function encodeMessage(message: WireMessage, frameBytesMax: number): Buffer | null {
   const { type, from, to, term } = message

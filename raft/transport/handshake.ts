@@ -17,11 +17,11 @@
 //   nonce1/2  random numbers, so that nobody can record a proof and use it again
 //
 // Half of nonce1 carries a marker and the dialler's *claim*: settings that the acceptor compares
-// with its own. Older releases refuse a hello with more fields, but they take any nonce.
+// with its own. Release 0.8 refuses a hello with more fields.
 //
 // A *stranger* proves the secret, but has other founders: a new node, before it is invited. It is
-// admitted only if one side uses OPEN_FORMAT. Then the other side knows that format too, so an
-// older release never meets one. An invited node has the founders' checksum, and may have any id.
+// admitted only if one side is a cluster that serves. An invited node has the founders' checksum,
+// and may have any id.
 //
 // Without TLS, nothing protects the messages after the handshake.
 
@@ -41,10 +41,9 @@ export interface Formats {
   readonly min: number
   /** The newest log format that this node can read. */
   readonly max: number
+  /** The oldest log format in which this node serves. It admits no peer that knows only older ones. */
+  readonly served: number
 }
-
-/** The first log format in which members can change. */
-const OPEN_FORMAT = 4
 
 export const NONCE_BYTES = 32
 const CLAIM_MARKER = Buffer.from('sekali c')
@@ -217,6 +216,10 @@ export class Acceptor {
     if (theirs.max < formats.min) {
       return refuse('format', tooOld(formats.min, theirs), null)
     }
+    if (theirs.max < formats.served) {
+      const detail = `${this.#self.id} needs format ${formats.served} or a later one, and the older`
+      return refuse('format', `${detail} release knows only up to ${theirs.max}`, null)
+    }
     if (formats.max < theirs.min) {
       return refuse('format', tooOld(theirs.min, formats), null)
     }
@@ -234,7 +237,7 @@ export class Acceptor {
     if (to !== id) return refuse('wrong_target', `this is ${id}`, from)
     if (from === id) return refuse('duplicate_identity', `this is ${id} too`, from)
     if (isClosed) return refuse('unknown_node', '', from)
-    if (cluster !== clusterOf(members) && Math.max(formats.min, theirs.min) < OPEN_FORMAT) {
+    if (cluster !== clusterOf(members) && Math.max(formats.min, theirs.min) < formats.served) {
       return refuse(members.includes(from) ? 'other_members' : 'unknown_node', '', from)
     }
 
@@ -295,7 +298,7 @@ function readRefusal(payload: Buffer): Refusal {
   return { type: 'refusedByPeer', reason, detail, peer: null }
 }
 
-function tooOld(format: number, { max }: Formats): string {
+function tooOld(format: number, { max }: Pick<Formats, 'max'>): string {
   return `the cluster uses format ${format}, and the older release knows only up to ${max}`
 }
 

@@ -11,8 +11,6 @@ export function laneOf(message: WireMessage): Lane {
     case 'Append':
     case 'Commit':
     case 'Propose':
-    case 'Chunk':
-    case 'ChunkAsk':
     case 'Piece':
       return 'ordered'
     default:

@@ -94,7 +94,7 @@ export class TcpTransport implements Transport {
         life,
         secret: secretOn(socket, key),
         about,
-        formats: options.formats?.() ?? { min: 1, max: 1 },
+        formats: options.formats?.() ?? { min: 1, max: 2, served: 2 },
         claim: options.claim?.(),
       }),
       limits,

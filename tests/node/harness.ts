@@ -25,6 +25,7 @@ import { Meters } from '../../node/front/metrics/meters.ts'
 import { RequestMeter } from '../../node/front/metrics/request-meter.ts'
 import { Backend, type BackendOptions } from '../../node/group/backend.ts'
 import type { DedupStateMachine } from '../../node/machine/dedup-state-machine.ts'
+import { encodeRequests } from '../../node/machine/formats/entry.ts'
 import { NEWEST_LOG_FORMAT } from '../../node/machine/formats/log-format.ts'
 import { type Tenants, tenantsOf } from '../../node/machine/records/replicated-records.ts'
 import type { WaitingNode } from '../../node/peers/peer-addresses.ts'
@@ -145,7 +146,10 @@ export async function startNodes(count: number, options: NodeOptions = {}): Prom
   const sequencer = new Sequencer(new ManualClock())
   const ids = Array.from({ length: count }, (_, place) => `n${place + 1}`)
   const nodes: TestNode[] = []
+  // The founders know each other before they elect a leader.
+  for (const id of ids) sequencer.otherFormats.set(id, options.logFormatMax ?? NEWEST_LOG_FORMAT)
   for (const id of ids) {
+    sequencer.otherFormats.delete(id)
     const node = await startNodeIn(sequencer, id, ids, options)
     onTestFinished(node.close)
     nodes.push(node)
@@ -202,6 +206,7 @@ async function startNodeIn(
   replica.beforeTurn = () => backend.gather()
   clock.onAdvance(() => backend.tick())
   if (options.onFirstCatchUp) sequencer.loseLeader()
+  backend.moved()
   await turnsUntil(() => sequencer.leader === null || backend.unready().length === 0)
   const faults: string[] = []
   const told: Uint8Array[] = []
@@ -275,6 +280,9 @@ async function startNodeIn(
   const room = CAPABILITIES.events.open(api)
   const events = { ...CAPABILITIES.events, open: () => room }
   const { app, ops, hooks: hooksApp, described } = openHttpApi(api, { ...CAPABILITIES, events })
+  // A new cluster now has two entries: its log format and its identity.
+  backend.moved()
+  await turnsUntil(() => sequencer.leader === null || backend.standing().identity !== null)
   const request = async (path: string, init?: RequestInit): Promise<Reply> => {
     const { asked, env, outgoing } = exchange(path, init)
     const reply = await read(await app.fetch(asked, env), outgoing)
@@ -381,20 +389,13 @@ async function read(response: Response, outgoing: Outgoing): Promise<Reply> {
   return { status, headers, text, body: isJson && text !== '' ? JSON.parse(text) : null }
 }
 
-/** A new cluster takes the newest log format a little after its start. */
-export async function reachNewestFormat({ clock, backend, replica }: TestNode): Promise<void> {
-  for (let steps = 0; backend.process().log_format < NEWEST_LOG_FORMAT; steps += 1) {
-    if (steps === 1_000) throw new Error('the cluster keeps an old log format')
-    clock.advance(100)
-    await new Promise((resolve) => setImmediate(resolve))
-    await replica.settle()
-  }
-}
-
-/** Before this, a new cluster lets a stream wait for the clock. */
-export async function reachIdentity(node: TestNode): Promise<void> {
-  await reachNewestFormat(node)
-  await turnsUntil(() => node.backend.standing().identity !== null)
+/** Starts a node on a log of the first format, with these ops of the queue. */
+export async function startOnOldLog(ops: readonly object[]): Promise<TestNode> {
+  const data = encodeRequests(
+    ops.map((op) => ({ ops: JSON.stringify([['queue', op]]), command: null })),
+  )
+  const entries = [{ index: 1, term: 1, type: 'normal', proposal: null, data }]
+  return startNode({ log: { checkpoint: null, entries } })
 }
 
 /** Lets everything run that waits for nothing but its turn, until the condition holds. */

@@ -14,7 +14,7 @@ const RANGES = {
   ...Object.fromEntries(
     Object.entries(LIMITS).map(([name, [, ...ends]]) => [variableOf(name), ends]),
   ),
-  ...{ SCRUB_DAYS: [0, 365], LOG_FORMAT_MAX: [1, 65_535] },
+  ...{ SCRUB_DAYS: [0, 365], LOG_FORMAT_MAX: [10, 65_535] },
   DISK_RESERVE_BYTES: [0, Number.MAX_SAFE_INTEGER],
 }
 const allAt = (end) =>

@@ -9,7 +9,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import type { Shard } from '../../client/contract/api/shards.ts'
 import { scopeOf } from '../../cluster/commands/common/shards.ts'
 import { createApiServer } from '../../node/front/http/server.ts'
-import { reachNewestFormat, startNodes, type TestNode } from '../node/harness.ts'
+import { startNodes, type TestNode } from '../node/harness.ts'
 
 const COMMAND = join(import.meta.dirname, '..', '..', 'cluster', 'sekali.mjs')
 const places = { orders: 0, mails: 1 }
@@ -22,7 +22,6 @@ async function serve(node: TestNode): Promise<string> {
 
 async function start(shard?: Shard) {
   const nodes = await startNodes(2, { ...(shard && { shard }) })
-  await reachNewestFormat(nodes[0]!)
   const urls = await Promise.all(nodes.map(serve))
   return { node: nodes[0]!, urls, list: urls.join() }
 }

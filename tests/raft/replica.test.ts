@@ -152,7 +152,7 @@ async function opened(members: readonly string[], shown: EntryId = ORIGIN) {
     transport,
     stateMachine,
     checkpointBytes: 100,
-    chunkBytesMax: 1_000,
+    stream: { chunkBytesMax: 1_000 },
     diskHangTicks: 40,
     clientsWait: () => stateMachine.awaited,
     schedule: setImmediate,

@@ -8,7 +8,7 @@ import { SnapshotDownload, SnapshotUpload } from '../../raft/snapshot-transfer.t
 
 const TIMEOUT_TICKS = 40
 const STREAM: StreamOptions = {
-  ...{ chunkBytesMax: 1, pieceBytesMax: 1, isKnownTo: () => true },
+  ...{ chunkBytesMax: 1, pieceBytesMax: 1 },
   compress: async (chunk) => chunk,
   expand: async (compressed) => compressed,
 }
@@ -53,7 +53,6 @@ class Transfer {
     this.upload = new SnapshotUpload(
       {
         ...both,
-        chunkBytesMax: 1,
         maySendSnapshot: () => this.maySend,
         onSnapshotRefused: () => seen.refusals++,
       },

@@ -193,14 +193,14 @@ export function transportContract(name: string, factory: TransportWorldFactory):
       const data = new Uint8Array(2_000)
 
       for (let count = 0; count < BURST; count++) {
-        world.transport('n1').send({ ...SAMPLES.Chunk, after: count, data })
+        world.transport('n1').send({ ...SAMPLES.Piece, number: count, data })
       }
       await world.until(() => {
         world.transport('n1').send(readIndex('n1', 'n2', 7))
         return second!.messages.at(-1)?.type === 'ReadIndex'
       })
 
-      const positions = second!.messages.flatMap((m) => (m.type === 'Chunk' ? [m.after] : []))
+      const positions = second!.messages.flatMap((m) => (m.type === 'Piece' ? [m.number] : []))
       expect(positions).toEqual(positions.toSorted((a, b) => a - b))
       expect(new Set(positions).size).toBe(positions.length)
     })

@@ -13,7 +13,7 @@ export const fileOf = (release: string, name: string) =>
   path.join(import.meta.dirname, release, name)
 
 /** `kind` is `store` or `backup`. */
-export const ARCHIVES = globSync('*/*.tar.xz', { cwd: import.meta.dirname })
+export const ARCHIVES = globSync('*/{store,backup}.tar.xz', { cwd: import.meta.dirname })
   .sort()
   .map((file) => ({ release: path.dirname(file), kind: path.basename(file, '.tar.xz') }))
 

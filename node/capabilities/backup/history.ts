@@ -14,14 +14,10 @@ import { FIRST_HISTORY } from '../../../client/contract/api/headers.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import type { Node } from '../../front/api.ts'
 import { refuseIfUnreadable, waitForEarlierWrites } from '../../front/http/wait.ts'
-import { SESSIONS_LOG_FORMAT } from '../../machine/formats/log-format.ts'
 import type { Machine, Records } from '../../machine/records/contract.ts'
 
 /** The log contains this name. */
 const BACKUP = 'backup'
-/** Older releases do not know these records. */
-export const HISTORY_LOG_FORMAT = 2
-export const ID_LOG_FORMAT = 3
 const ID_KEY = 'cluster'
 const FIRST_ID_KEY = 'founded'
 
@@ -96,14 +92,9 @@ export class HistoryMachine implements Machine<HistoryOp, null> {
     return this.#restores.at(-1)?.[1].name ?? null
   }
 
-  /** The name of the present history. Once it is shown, all nodes understand `if_identity` and `session`. */
+  /** The name of the present history. */
   get identity(): string | null {
-    if (this.#records.format < SESSIONS_LOG_FORMAT) return null
     return (this.current ?? this.clusterId) || null
-  }
-
-  get needsId(): boolean {
-    return this.#records.format >= SESSIONS_LOG_FORMAT && this.clusterId === null
   }
 
   get keyWithoutName(): string | null {
@@ -133,7 +124,7 @@ export function nameHistory({ backend, random, monotonicMs, publishDeadlineMs }:
   let isAsked = false
   backend.onMoved(() => {
     const key = history.keyWithoutName
-    if ((key === null && !history.needsId) || isAsked) return
+    if ((key === null && history.clusterId !== null) || isAsked) return
     if (backend.standing().role !== 'leader') return
     isAsked = true
     const name = drawName(random)
@@ -146,7 +137,7 @@ export function nameHistory({ backend, random, monotonicMs, publishDeadlineMs }:
   })
 }
 
-/** A cluster that cannot store an id now, as during an upgrade, is still backed up. */
+/** A cluster that cannot store an id now is still backed up. */
 export async function identify(
   node: Pick<Node, 'backend' | 'random' | 'monotonicMs' | 'publishDeadlineMs'>,
 ): Promise<void> {
@@ -168,10 +159,9 @@ export async function waitForIdentity({
   backend,
   monotonicMs,
 }: Pick<Node, 'backend' | 'monotonicMs'>): Promise<void> {
-  const { identity, leader, lastPosition } = backend.standing()
+  const { identity, leader } = backend.standing()
   if (identity !== null || leader === null) return
   const machine = backend.machine(HistoryMachine)
-  if (lastPosition > 0 && !machine.needsId) return
   await backend.waitFor(
     BACKUP,
     ID_KEY,

@@ -2,13 +2,7 @@
 
 import type { Capability } from '../../front/http/capability.ts'
 import type { Replicated } from '../../machine/records/replicated-records.ts'
-import {
-  HISTORY_LOG_FORMAT,
-  HistoryMachine,
-  type HistoryOp,
-  ID_LOG_FORMAT,
-  nameHistory,
-} from './history.ts'
+import { HistoryMachine, nameHistory } from './history.ts'
 import { backupRoutes } from './routes.ts'
 
 export { HistoryMachine, refuseOtherHistory, waitForIdentity } from './history.ts'
@@ -19,7 +13,6 @@ export const backup: Capability & Replicated = {
   replicated: {
     create: (records) => new HistoryMachine(records),
     bytesMax: HISTORY_BYTES_MAX,
-    formatOf: ({ type }: HistoryOp) => (type === 'identify' ? ID_LOG_FORMAT : HISTORY_LOG_FORMAT),
   },
   tags: { backup: 'Everything that is stored, in one stream.' },
   open(node) {

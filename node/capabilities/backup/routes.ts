@@ -16,7 +16,6 @@ import type { Env } from '../../front/http/env.ts'
 import { badParameter } from '../../front/http/query.ts'
 import { query, route } from '../../front/http/route.ts'
 import { waitUntilFresh } from '../../front/http/wait.ts'
-import { COMPRESSED_COPIES_LOG_FORMAT } from '../../machine/formats/log-format.ts'
 import { ZSTD_IN_THREADS } from '../../machine/packs/zstd.ts'
 import { framesOf } from './frames.ts'
 import { identify } from './history.ts'
@@ -70,10 +69,7 @@ export function backupRoutes(node: Node) {
       if (!(await canBeginAfter(after, snapshot))) {
         throw badParameter('after', 'is not the end of a backup of this cluster')
       }
-      // While a rollback is possible, the last release must be able to restore the backup.
-      const mayCompress =
-        Number(c.req.header(FORMAT_HEADER)) >= COMPRESSED_FORMAT &&
-        node.backend.process().log_format >= COMPRESSED_COPIES_LOG_FORMAT
+      const mayCompress = Number(c.req.header(FORMAT_HEADER)) >= COMPRESSED_FORMAT
       const compress = mayCompress ? ZSTD_IN_THREADS.compress : null
       const all = framesOf(snapshot, after, () => node.backend.snapshot(isLastCopy), compress)
       const frames = ReadableStream.from(untilFailure(all, c.get('caller'), node))

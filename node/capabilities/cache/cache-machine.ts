@@ -2,7 +2,7 @@
 // a write waits until they have deleted their copies of the old value.
 
 import { CACHE_DROPS_MAX, type CacheState } from '../../../client/contract/api/cache.ts'
-import { SESSIONS_LOG_FORMAT } from '../../machine/formats/log-format.ts'
+import { oldRulesOf } from '../../legacy/replay-rules.ts'
 import { type Due, type Machine, type Records, Refusal } from '../../machine/records/contract.ts'
 import { Copies } from './copies.ts'
 import { COPIES_MAX, COPIES_OF_KEY_MAX, LEASE_MS, RECORD_OVERHEAD_BYTES } from './limits.ts'
@@ -235,7 +235,7 @@ export class CacheMachine implements Machine<CacheOp, CacheAnswer> {
   }
 
   #replacedVersionOf(key: string, attempt: string): number | undefined {
-    if (this.#records.format < SESSIONS_LOG_FORMAT) return undefined
+    if (oldRulesOf(this.#records).noReplacedWrites) return undefined
     const expired = this.#values.get(key)
     return expired?.attempt === attempt ? expired.version : this.#replaced.versionOf(key, attempt)
   }
@@ -367,7 +367,7 @@ export class CacheMachine implements Machine<CacheOp, CacheAnswer> {
     this.#records.delete(valueName(key))
     this.#values.delete(key)
     this.#textLength -= value.text.length
-    if (value.attempt !== null && this.#records.format >= SESSIONS_LOG_FORMAT) {
+    if (value.attempt !== null && !oldRulesOf(this.#records).noReplacedWrites) {
       this.#replaced.add(key, value.attempt, value.version)
     }
   }

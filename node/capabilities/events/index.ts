@@ -3,7 +3,6 @@
 
 import { Load } from '../../background/pace.ts'
 import type { Capability, Opened } from '../../front/http/capability.ts'
-import { QUICK_DUPLICATES_LOG_FORMAT } from '../../machine/formats/log-format.ts'
 import { DuplicateCounts } from '../../machine/records/duplicate-counts.ts'
 import type { Replicated } from '../../machine/records/replicated-records.ts'
 import { Losses } from './follow/losses.ts'
@@ -35,7 +34,6 @@ export const events: Capability<OpenedEvents> & Replicated = {
   replicated: {
     create: (records) => new DuplicateCounts(records),
     bytesMax: COUNTS_BYTES_MAX,
-    formatOf: () => QUICK_DUPLICATES_LOG_FORMAT,
   },
   tags: {
     publish: 'Bringing events in.',

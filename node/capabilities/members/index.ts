@@ -5,11 +5,10 @@ import type { Replicated } from '../../machine/records/replicated-records.ts'
 import { MembersMachine } from './members-machine.ts'
 import { MembersService } from './members-service.ts'
 import { metricsOfMembers } from './metrics.ts'
-import { MEMBERS_LOG_FORMAT } from './ops.ts'
 import { membersRoutes } from './routes.ts'
 
 export { MembersMachine } from './members-machine.ts'
-export { MEMBERS, MEMBERS_LOG_FORMAT, type MembersOp } from './ops.ts'
+export { MEMBERS, type MembersOp } from './ops.ts'
 
 /** Room for NODE_IDS_MAX ids of the greatest length. */
 const BYTES_MAX = 256 * 1024
@@ -18,7 +17,6 @@ export const members: Capability & Replicated = {
   replicated: {
     create: (records) => new MembersMachine(records),
     bytesMax: BYTES_MAX,
-    formatOf: () => MEMBERS_LOG_FORMAT,
   },
   tags: { members: 'Add and remove nodes while the cluster runs.' },
   open: (node) => ({

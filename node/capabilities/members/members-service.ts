@@ -10,7 +10,7 @@ import { RecordsService } from '../../front/http/records-service.ts'
 import { waitForEarlierWrites } from '../../front/http/wait.ts'
 import type { WaitingNode } from '../../peers/peer-addresses.ts'
 import { MembersMachine } from './members-machine.ts'
-import { type Known, MEMBERS, MEMBERS_LOG_FORMAT, type MembersOp } from './ops.ts'
+import { type Known, MEMBERS, type MembersOp } from './ops.ts'
 
 /** The leader's verdict on a node that has just become ready reaches a follower within this time. */
 const VERDICT_MS = 1_000
@@ -31,9 +31,7 @@ export class MembersService extends RecordsService<MembersOp, MembersMachine, No
     const newcomer = waiting.find(({ node_id }) => node_id === id)
     if (wish === null && newcomer !== undefined) this.#refuseOtherShard(newcomer)
     const peerUrl = newcomer?.peer_url ?? null
-    // Before that format no stranger is admitted, and the proposal is refused with the real reason.
-    const admitsStrangers = backend.process().log_format >= MEMBERS_LOG_FORMAT
-    if (wish === null && peerUrl === null && admitsStrangers) {
+    if (wish === null && peerUrl === null) {
       const others = waiting.map(({ node_id }) => node_id).join(', ') || 'none'
       throw new SekaliError('not_connected', `${id} is not connected; nodes that wait: ${others}`)
     }

@@ -2,7 +2,6 @@
 
 /** The log contains this name. */
 export const MEMBERS = 'members'
-export { MEMBERS_LOG_FORMAT } from '../../machine/formats/log-format.ts'
 
 /**
  * The present members and their peer URLs. They get records with the first wish, so that a new node

@@ -13,7 +13,7 @@ import { QueueService } from './local/queue-service.ts'
 import { Stalls } from './local/stalls.ts'
 import { Sweep } from './local/sweep.ts'
 import { QUEUE_BYTES_MAX } from './replicated/limits.ts'
-import { formatOf, namesPositions, quotes } from './replicated/ops.ts'
+import { namesPositions, quotes } from './replicated/ops.ts'
 import { QueueMachine } from './replicated/queue-machine.ts'
 import { groupRoutes } from './routes/group-routes.ts'
 import { queueMetrics } from './routes/metrics.ts'
@@ -27,7 +27,6 @@ export const queue: Capability & Replicated = {
   replicated: {
     create: (records) => new QueueMachine(records),
     bytesMax: QUEUE_BYTES_MAX,
-    formatOf,
     namesPositions,
     quotes,
   },

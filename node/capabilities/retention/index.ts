@@ -3,7 +3,6 @@
 import type { Backend } from '../../front/api.ts'
 import type { Capability } from '../../front/http/capability.ts'
 import { gauge } from '../../front/metrics/family.ts'
-import { ERASURE_LOG_FORMAT } from '../../machine/erasures/erasure.ts'
 import {
   RULES_WITHIN_LOG_FORMAT,
   SPARED_JOBS_LOG_FORMAT,
@@ -25,16 +24,12 @@ export { restoredRetention } from './restored.ts'
 export { RetentionMachine }
 
 const RETENTION_BYTES_MAX = 8 * 1024 * 1024
-const FIRST_FORMAT = 2
 
 function formatOf(op: RetentionOp): number {
   if (op.type === 'set' && op.within !== undefined) return RULES_WITHIN_LOG_FORMAT
   const terms = op.type === 'set' ? op.rules : op.type === 'change' ? [op] : []
-  if (op.type === 'kept' || terms.some((rule) => rule.alsoUnfinished)) return SPARED_JOBS_LOG_FORMAT
-  const hasExceptions = op.type === 'set' && op.rules.some(({ except }) => except !== undefined)
-  return hasExceptions || op.type === 'change' || op.type === 'erase'
-    ? ERASURE_LOG_FORMAT
-    : FIRST_FORMAT
+  const isNew = op.type === 'kept' || terms.some((rule) => rule.alsoUnfinished)
+  return isNew ? SPARED_JOBS_LOG_FORMAT : 0
 }
 
 /** A node that restarts serves its store before it has heard a leader, so that must hide what is forgotten. */

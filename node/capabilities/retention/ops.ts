@@ -1,6 +1,7 @@
 // The commands (ops) that the log stores for retention. New releases must still read old commands, so
 // never remove a field (see node/machine/README.md).
 
+import type { ForgetEvents, ForgetTopic } from '../../legacy/erasure-records.ts'
 import type { Erasure } from '../../machine/erasures/erasure.ts'
 import type { Kept } from '../../machine/erasures/kept.ts'
 
@@ -60,16 +61,4 @@ export interface Vote {
   readonly votes: readonly (readonly [rule: number, to: number, idsTo: number, agedTo?: number])[]
   /** Log format 11 (reached.ts). A group that is absent has reached nothing. */
   readonly reached?: readonly (readonly [group: number, to: number])[]
-}
-
-export interface ForgetTopic {
-  readonly type: 'forgetTopic'
-  /** A topic or a pattern. */
-  readonly topic: string
-  readonly to: number
-}
-
-export interface ForgetEvents {
-  readonly type: 'forgetEvents'
-  readonly positions: readonly number[]
 }

@@ -4,8 +4,9 @@
 // newest one. The votes go: the nodes that cast them may not exist any more, or their names are now those
 // of others.
 
+import { EVENT } from '../../legacy/erasure-records.ts'
+import { ERASURE_LOG_FORMAT } from '../../legacy/log-formats.ts'
 import {
-  ERASURE_LOG_FORMAT,
   type Erasure,
   erasureIn,
   isErasureLine,
@@ -17,7 +18,7 @@ import {
 import { hasExceptions } from '../../machine/erasures/scope.ts'
 import { SPARED_JOBS_LOG_FORMAT } from '../../machine/formats/log-format.ts'
 import { PART } from './partial-cuts.ts'
-import { ELECTORATE, EVENT, type TopicRecord } from './retention-machine.ts'
+import { ELECTORATE, type TopicRecord } from './retention-machine.ts'
 
 export interface RestoredRetention {
   /** Of all capabilities. */

@@ -6,9 +6,10 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { RETENTION_RULES_MAX, type ShownRule } from '../../../client/contract/api/retention.ts'
+import { EVENT, replayErasure } from '../../legacy/erasure-records.ts'
+import { type OldRules, oldRulesOf } from '../../legacy/replay-rules.ts'
 import { Cuts } from '../../machine/erasures/cuts.ts'
 import {
-  ERASURE_LOG_FORMAT,
   type Erasure,
   type ErasureTotals,
   lineOf,
@@ -25,15 +26,7 @@ import {
   type Records,
   Refusal,
 } from '../../machine/records/contract.ts'
-import type {
-  ChangeRule,
-  ForgetEvents,
-  ForgetTopic,
-  Limits,
-  RetentionOp,
-  Terms,
-  Vote,
-} from './ops.ts'
+import type { ChangeRule, Limits, RetentionOp, Terms, Vote } from './ops.ts'
 import { PART, PartialCuts } from './partial-cuts.ts'
 import { changed, faultOf, type ScopedRule, termsOf } from './rules.ts'
 import { type Due, type Hold, holdOf, planOf, type Waiting } from './sparing.ts'
@@ -77,11 +70,9 @@ export type RetentionRecord = TopicRecord | ErasureTotals | Electorate | number
 export type RetentionResult = Terms | null
 
 const TOPIC = 'topic:'
-export const EVENT = 'event:'
 export const ELECTORATE = 'voters'
 /** The most that a record takes beside the name of its topic. */
 const RECORD_BYTES_MAX = 512
-const EVENT_BYTES_MAX = 64
 
 export class RetentionMachine implements Machine<RetentionOp, RetentionResult> {
   readonly cuts = new Cuts()
@@ -157,9 +148,8 @@ export class RetentionMachine implements Machine<RetentionOp, RetentionResult> {
     return { ...rule, except, alsoUnfinished }
   }
 
-  /** True from the log format on that has `erase`, `change` and exceptions. */
-  get hasErasureLog(): boolean {
-    return this.#records.format >= ERASURE_LOG_FORMAT
+  get #old(): OldRules {
+    return oldRulesOf(this.#records)
   }
 
   /** The part of the room for records that is taken, from 0 to 1. */
@@ -182,9 +172,13 @@ export class RetentionMachine implements Machine<RetentionOp, RetentionResult> {
       case 'kept':
         return this.#checkKept(op)
       case 'forgetTopic':
-        return this.#forgetTopic(op)
       case 'forgetEvents':
-        return this.#forgetEvents(op)
+        return replayErasure(op, {
+          ...{ records: this.#records, cuts: this.cuts, bytesOf },
+          cutOf: (topic) => this.#recordOf(topic).cut,
+          moveCut: (topic, cut) => this.#put(topic, { ...this.#recordOf(topic), cut }),
+          lackOfRoom: (bytes) => (this.#hasRoom(bytes) ? null : this.#full()),
+        })
     }
   }
 
@@ -283,7 +277,7 @@ export class RetentionMachine implements Machine<RetentionOp, RetentionResult> {
   #remove({ topic, scope, cut, idsCut, except }: StandingRule): void {
     const { rule: _, ...cuts } = this.#recordOf(scope.text)
     this.#rules.delete(topic)
-    const staysRecord = !this.hasErasureLog || idsCut > 0 || except !== undefined || cut === 0
+    const staysRecord = this.#old.erasureRecords || idsCut > 0 || except !== undefined || cut === 0
     if (staysRecord) return this.#put(scope.text, cuts)
     this.#records.delete(TOPIC + scope.text)
     this.#erase({ topic, from: 0, to: cut })
@@ -292,7 +286,7 @@ export class RetentionMachine implements Machine<RetentionOp, RetentionResult> {
   #vote({ node, votes, reached, ...said }: Vote): null {
     const present = this.#electorate?.voters
     const members = present?.length ?? said.members
-    const voters = this.hasErasureLog ? (present ?? said.voters) : undefined
+    const voters = this.#old.erasureRecords ? undefined : (present ?? said.voters)
     const byRule = new Map(votes.map(([rule, ...positions]) => [rule, positions]))
     const withOwn = (others: Votes | undefined, to: number): Votes =>
       only({ ...others, [node]: to }, voters)
@@ -355,32 +349,13 @@ export class RetentionMachine implements Machine<RetentionOp, RetentionResult> {
     return null
   }
 
-  #forgetTopic({ topic, to }: ForgetTopic): null | Refusal {
-    const record = this.#recordOf(topic)
-    if (to <= record.cut) return null
-    if (!this.#hasRoom(bytesOf(topic))) return this.#full()
-    this.#put(topic, { ...record, cut: to })
-    return null
-  }
-
-  #forgetEvents({ positions }: ForgetEvents): null | Refusal {
-    const fresh = positions.filter((position) => this.#records.get(EVENT + position) === undefined)
-    if (!this.#hasRoom(fresh.length * EVENT_BYTES_MAX)) return this.#full()
-    for (const position of fresh) {
-      const number = this.#records.nextNumber()
-      this.#records.put(EVENT + position, number)
-      this.cuts.forget(position, number)
-    }
-    return null
-  }
-
   /** A rule whose scope has a record needs no room, so a full cluster can still change and remove it. */
   #makeRoom(rules: readonly Terms[]): Refusal | null {
     const scopes = rules.map(({ topic, except }) => scopeText(topic, except))
-    const needy = scopes.filter((scope) => !this.hasErasureLog || !this.#records.get(TOPIC + scope))
-    const bytes = needy.reduce((sum, scope) => sum + bytesOf(scope), 0)
-    if (this.#hasRoom(bytes) || (this.hasErasureLog && bytes === 0)) return null
-    const covered = this.hasErasureLog ? this.#coveredRecords() : []
+    if (this.#old.erasureRecords) return this.#hasRoom(bytesOfAll(scopes)) ? null : this.#full()
+    const bytes = bytesOfAll(scopes.filter((scope) => !this.#records.get(TOPIC + scope)))
+    if (this.#hasRoom(bytes) || bytes === 0) return null
+    const covered = this.#coveredRecords()
     const freed = covered.reduce((sum, key) => sum + key.length, 0)
     if (!this.#hasRoom(bytes - freed)) return this.#full()
     for (const key of covered) this.#records.delete(key)
@@ -400,9 +375,8 @@ export class RetentionMachine implements Machine<RetentionOp, RetentionResult> {
     })
   }
 
-  /** Log format 2 has half of the room, and may have filled it with erasures. */
   get #bytesMax(): number {
-    return this.#records.bytesMax / (this.hasErasureLog ? 1 : 2)
+    return this.#records.bytesMax / (this.#old.erasureRecords ? 2 : 1)
   }
 
   #hasRoom(bytes: number): boolean {
@@ -412,9 +386,6 @@ export class RetentionMachine implements Machine<RetentionOp, RetentionResult> {
   #full(): Refusal {
     const limit = { name: 'retentionBytesMax', value: this.#bytesMax }
     const full = `this cluster has reached ${limit.name}, which is ${limit.value}`
-    if (!this.hasErasureLog) {
-      return new Refusal('limit_reached', `${full}; log format 3 ends this limit`, { limit })
-    }
     // No retry helps.
     const remedy = 'removed rules go when a standing rule has forgotten all their events and ids'
     return new Refusal('invalid_request', `${full}; ${remedy}`, { field: 'topic', limit })
@@ -443,3 +414,5 @@ export class RetentionMachine implements Machine<RetentionOp, RetentionResult> {
 }
 
 const bytesOf = (topic: string): number => JSON.stringify(topic).length + RECORD_BYTES_MAX
+const bytesOfAll = (scopes: readonly string[]): number =>
+  scopes.reduce((sum, scope) => sum + bytesOf(scope), 0)

@@ -14,7 +14,7 @@ import type { ChangeRule, RetentionOp, Terms } from './ops.ts'
 import { positionsWithPinned } from './pinned-ids.ts'
 import { RetentionMachine } from './retention-machine.ts'
 import { type IdToErase, positionsToErase } from './rights.ts'
-import { changed, faultOf, termsOf } from './rules.ts'
+import { changed, faultOf } from './rules.ts'
 
 /** Log entries contain this name. Do not change it, or nodes cannot read their old entries. */
 const RETENTION = 'retention'
@@ -40,7 +40,6 @@ interface Changed {
 export class RetentionService extends RecordsService<RetentionOp, RetentionMachine> {
   readonly #forgetting = new OneAtATime()
   #gathering: Gathering | null = null
-  readonly #changingList = new OneAtATime()
 
   constructor(node: ServiceNode) {
     super(RETENTION, RetentionMachine, node)
@@ -51,19 +50,11 @@ export class RetentionService extends RecordsService<RetentionOp, RetentionMachi
   }
 
   async set(rules: readonly Terms[], guard: Guard, within?: readonly string[]): Promise<void> {
-    // Log format 2 has no exceptions, so there is nothing that `except: []` could clear.
-    const stored = this.machine.hasErasureLog ? rules : rules.map(termsOf)
-    await this.ask({ type: 'set', rules: stored, within }, guard)
+    await this.ask({ type: 'set', rules, within }, guard)
   }
 
   async change(change: ChangeRule, guard: Guard): Promise<Changed> {
-    if (this.machine.hasErasureLog) return this.#changed(await this.ask(change, guard), change)
-    // Log format 2 can only replace the list. That is atomic among the requests of one node.
-    return this.#changingList.run(async () => {
-      const foreseen = await this.foresee(change)
-      await this.set(foreseen.all, guard)
-      return foreseen
-    })
+    return this.#changed(await this.ask(change, guard), change)
   }
 
   /** What a change would make of the present rules. */
@@ -118,10 +109,6 @@ export class RetentionService extends RecordsService<RetentionOp, RetentionMachi
       positionsToErase(backend.events, others),
     )
     const positions = found.filter((position) => position !== null)
-    if (!this.machine.hasErasureLog) {
-      if (positions.length > 0) await this.ask({ type: 'forgetEvents', positions }, guard)
-      return found
-    }
     // A read leaves out what is forgotten already, so a repeated request adds no event to the erasure log.
     const events: ErasedEvent[] = []
     const ascending = [...new Set(positions)].sort((one, other) => one - other)
@@ -143,10 +130,6 @@ export class RetentionService extends RecordsService<RetentionOp, RetentionMachi
     const { backend } = this.node
     await waitForEarlierWrites(backend, this.deadline())
     const { lastPosition: to } = backend.standing()
-    if (!this.machine.hasErasureLog) {
-      await this.ask({ type: 'forgetTopic', topic, to }, guard)
-      return to
-    }
     const from = await backend.events.forgottenTo(new Scope(topic))
     if (from < to) await this.ask({ type: 'erase', erasure: { topic, from, to } }, guard)
     else await this.hurryRules(guard)
@@ -158,8 +141,7 @@ export class RetentionService extends RecordsService<RetentionOp, RetentionMachi
    * erasure of nothing makes every member purge it as soon as an erased event.
    */
   async hurryRules(guard: Guard, position = 1): Promise<void> {
-    const { hasErasureLog, cuts } = this.machine
-    if (hasErasureLog && Iterator.from(cuts.all()).some(([, to]) => to >= position))
+    if (Iterator.from(this.machine.cuts.all()).some(([, to]) => to >= position))
       await this.ask({ type: 'erase', erasure: { topic: '**', from: 0, to: 0 } }, guard)
   }
 }

@@ -2,7 +2,6 @@
 // the other rights, one of those must include all of a topic or pattern.
 
 import type { ForgetRequest } from '../../../client/contract/api/retention.ts'
-import { SekaliError } from '../../../client/errors.ts'
 import type { Caller } from '../../front/access/caller.ts'
 import type { Backend } from '../../front/api.ts'
 import type { ChangeRule } from './ops.ts'
@@ -50,8 +49,4 @@ export function needToChange(caller: Caller, change: ChangeRule, machine: Retent
   // Older releases have stored rules for topics of other shards, which need() would refuse.
   const removesStored = remove === true && machine.ruleFor(topic) !== null
   if (!(removesStored && caller.may('forget', topic))) caller.need('forget', topic, 'topic')
-  // Log format 2 changes a rule by replacing the list, which could undo the change of another client.
-  if (!machine.hasErasureLog && patternsToForget(caller) !== undefined) {
-    throw new SekaliError('upgrading', 'a right for only some topics needs log format 3')
-  }
 }

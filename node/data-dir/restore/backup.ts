@@ -2,10 +2,11 @@
 
 import { BrokenBackupError, NewerBackupError } from '../../../client/contract/files/backup.ts'
 import type { Checkpoint } from '../../../raft/core/types.ts'
-import { HISTORY_LOG_FORMAT, restoredLine } from '../../capabilities/backup/history.ts'
+import { restoredLine } from '../../capabilities/backup/history.ts'
 import { MEMBERS } from '../../capabilities/members/index.ts'
 import { restoredRetention } from '../../capabilities/retention/index.ts'
 import { ConfigError } from '../../config/config.ts'
+import { HISTORY_LOG_FORMAT } from '../../legacy/log-formats.ts'
 import { added, type DigestSum, digestText, EMPTY_SUM } from '../../machine/digest-sum.ts'
 import { decodeState, encodeState } from '../../machine/formats/state.ts'
 import { decodeTotals } from '../../machine/formats/totals.ts'
@@ -66,11 +67,8 @@ export async function openBackup(wanted: Wanted, log: Pick<Log, 'info' | 'warn'>
   })
   const { logFormatMax = Number.POSITIVE_INFINITY } = wanted
   if (retention.format > Math.max(old.records.format, logFormatMax)) {
-    const cause = wanted.forgotten
-      ? 'RESTORE_FORGOTTEN pauses the rules of this backup'
-      : 'this restore takes over what the newest backup has forgotten'
     throw new ConfigError([
-      `LOG_FORMAT_MAX=${logFormatMax}: ${cause}, which needs log format ${retention.format}. Remove LOG_FORMAT_MAX; older releases then cannot open the restored data`,
+      `LOG_FORMAT_MAX=${logFormatMax}: this restore takes over what the newest backup has forgotten, which needs log format ${retention.format}. Remove LOG_FORMAT_MAX; the last release then cannot open the restored data`,
     ])
   }
   const lines = [...retention.records, restoredLine(lastNumber, { position, name: '' })]

@@ -1,7 +1,7 @@
 // Runs the jobs that the plan of a start names (data-dir/steps.ts).
 
+import { convertFirstRelease } from '../../legacy/first-release/upgrade.ts'
 import type { Means } from '../execute.ts'
-import { convertFirstRelease } from '../first-release/upgrade.ts'
 import { type Backup, openBackup } from './backup.ts'
 import { repairStore } from './repair.ts'
 import { storeFromBackup } from './rescue-from.ts'

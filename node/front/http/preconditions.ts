@@ -9,7 +9,6 @@ import {
   SESSION,
   sessionSchema,
 } from '../../../client/contract/api/preconditions.ts'
-import { SESSIONS_LOG_FORMAT } from '../../machine/formats/log-format.ts'
 import type { Replicated } from '../../machine/records/replicated-records.ts'
 import { SESSIONS, type Session, SessionMachine } from '../../machine/records/sessions.ts'
 import type { Node } from '../api.ts'
@@ -25,7 +24,6 @@ export const sessions: Capability & Replicated = {
   replicated: {
     create: (records) => new SessionMachine(records),
     bytesMax: SESSIONS_BYTES_MAX,
-    formatOf: () => SESSIONS_LOG_FORMAT,
   },
   tags: {},
   open: () => ({ routes: new Hono<Env>(), metrics: {} }),
@@ -66,11 +64,6 @@ export async function guardOf(node: Node, { identity, session }: Preconditions):
     await refuseOtherCluster(node, identity, deadlineMs)
   }
   if (session === undefined) return []
-  if (backend.standing().identity === null) {
-    // A node that lags must not take its cluster for one of an older release, which cannot fence.
-    await catchUp(node, deadlineMs)
-    if (backend.process().log_format < SESSIONS_LOG_FORMAT) return []
-  }
   const [id, , epoch] = session
   if (epoch > backend.machine(SessionMachine).epochOf(id)) {
     await backend.request([[SESSIONS, ['fence', ...session]]], deadlineMs)
@@ -80,12 +73,10 @@ export async function guardOf(node: Node, { identity, session }: Preconditions):
 
 async function refuseOtherCluster(node: Node, identity: string, deadlineMs: number): Promise<void> {
   // An identity never changes while a node runs, but a node that lags may not have it yet.
-  if (node.backend.standing().identity === null) await catchUp(node, deadlineMs)
+  if (node.backend.standing().identity === null) {
+    await refuseIfUnreadable(node)
+    await waitForEarlierWrites(node.backend, deadlineMs)
+  }
   if (node.backend.standing().identity === identity) return
   throw badParameter(IF_IDENTITY, 'is not that of this cluster; the request had no effect')
-}
-
-async function catchUp(node: Node, deadlineMs: number): Promise<void> {
-  await refuseIfUnreadable(node)
-  await waitForEarlierWrites(node.backend, deadlineMs)
 }

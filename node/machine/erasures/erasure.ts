@@ -1,4 +1,4 @@
-// An erasure is one request to forget, from log format 3 on. Erasures are numbered from 1 and never end,
+// An erasure is one request to forget. Erasures are numbered from 1 and never end,
 // so they are not records, which live in memory. Snapshots and backups carry them as lines after the records:
 //
 //   ["erased",7,{"topic":"customers.4711","from":0,"to":90}]   a topic or pattern, after `from` up to `to`
@@ -27,7 +27,6 @@ export interface ErasureTotals {
 export const NO_ERASURES: ErasureTotals = { count: 0, digest: EMPTY_SUM }
 /** Among the records of retention. */
 export const TOTALS_KEY = 'erasures'
-export const ERASURE_LOG_FORMAT = 3
 
 const LINE_HEAD = '["erased",'
 const TOTALS_HEAD = `["retention","${TOTALS_KEY}",`

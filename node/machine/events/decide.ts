@@ -4,6 +4,7 @@
 // An id that the cluster has forgotten is new. Some nodes have deleted it already, and others have not.
 // So only the records say what is forgotten.
 
+import { JOBS_LOG_FORMAT } from '../../legacy/log-formats.ts'
 import { ForeignStoreError } from '../../leveldb/store-errors.ts'
 import type { DigestSum } from '../digest-sum.ts'
 import type { Cuts } from '../erasures/cuts.ts'
@@ -36,7 +37,6 @@ import {
   topicKey,
   topicValue,
 } from '../formats/keys.ts'
-import { SHORT_FINGERPRINTS_LOG_FORMAT } from '../formats/log-format.ts'
 import type { ReadSet, TouchedTopic } from '../formats/read-set.ts'
 import { ACCEPTED, CONFLICT, DUPLICATE, type EntryOutcome } from '../formats/results.ts'
 import { deferringTopicKey, schedulePairsOf } from '../formats/schedule-keys.ts'
@@ -380,5 +380,5 @@ export function sameFingerprint(
   if (same < SHORT_FINGERPRINT_BYTES || !hasIdOfLine(cursor)) return false
   // A snapshot or a backup can bring such a tombstone before the log has reached that format.
   const rest = dedupValue.subarray(storedAt + SHORT_FINGERPRINT_BYTES, storedAt + FINGERPRINT_BYTES)
-  return logFormat >= SHORT_FINGERPRINTS_LOG_FORMAT || !rest.some(Boolean)
+  return logFormat >= JOBS_LOG_FORMAT || !rest.some(Boolean)
 }

@@ -1,10 +1,10 @@
 // Keeps all records of a node in memory: locks, queue and cache. It also finds the records whose
 // time is over, such as a lock that nobody has renewed.
 
+import { FIRST_LOG_FORMAT } from '../../legacy/log-formats.ts'
 import { ChurnMap } from '../../util/churn-map.ts'
 import { Heap } from '../../util/heap.ts'
 import { type DigestSum, differenceOf, EMPTY_SUM, hashOf, sumOf } from '../digest-sum.ts'
-import { FIRST_LOG_FORMAT } from '../formats/log-format.ts'
 import type { Due, LogTime, Records } from './contract.ts'
 
 /** A line of JSON. The text of a record is large, so `toString()` makes it when it is needed. */

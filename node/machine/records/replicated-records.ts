@@ -1,10 +1,11 @@
 // Applies log entries to the locks, the queue and the cache. The leader also writes the time into
 // the log, so that a lock ends at the same log entry on every node.
 
+import { FIRST_LOG_FORMAT, MEMBERS_LOG_FORMAT } from '../../legacy/log-formats.ts'
 import { UnreadableRecordsError } from '../../leveldb/store-errors.ts'
 import { Cuts } from '../erasures/cuts.ts'
 import { type ClockEntry, UnknownVersionError } from '../formats/entry.ts'
-import { FIRST_LOG_FORMAT, MEMBERS_LOG_FORMAT, NEWEST_LOG_FORMAT } from '../formats/log-format.ts'
+import { NEWEST_LOG_FORMAT } from '../formats/log-format.ts'
 import type { RecordTotals } from '../formats/state.ts'
 import {
   type AddressedOp,
@@ -23,6 +24,7 @@ export interface Tenant {
     consumers: () => readonly Consumer[],
   ) => Machine<never, unknown>
   readonly bytesMax: number
+  /** The log format that the op needs, or 0 if every format in which nodes serve has it. */
   readonly formatOf?: (op: never) => number
   /** True if the proposer has derived the op from the positions in its own store (basis.ts). */
   readonly namesPositions?: (op: never) => boolean
@@ -115,8 +117,8 @@ export class ReplicatedRecords {
 
   formatOf(ops: readonly AddressedOp[]): number {
     return ops.reduce((format, [name, op]) => {
-      return Math.max(format, this.#tenants[name]?.formatOf?.(op as never) ?? FIRST_LOG_FORMAT)
-    }, FIRST_LOG_FORMAT)
+      return Math.max(format, this.#tenants[name]?.formatOf?.(op as never) ?? 0)
+    }, 0)
   }
 
   namesPositions([name, op]: AddressedOp): boolean {

@@ -5,7 +5,7 @@ import { setImmediate } from 'node:timers/promises'
 import { UNFINISHED_PER_GROUP_MAX } from '../../../node/capabilities/queue/replicated/limits.ts'
 import { QueueMachine } from '../../../node/capabilities/queue/replicated/queue-machine.ts'
 import { jobsOf } from '../../node/capabilities/queue/jobs.ts'
-import { openNode, reachNewestFormat } from '../../node/harness.ts'
+import { openNode } from '../../node/harness.ts'
 import { seededRandom } from '../../raft/log-contract.ts'
 import { Tenants } from './tenants.ts'
 import { Turns } from './turns.ts'
@@ -195,7 +195,6 @@ export async function runHistory(seed, remedies) {
 async function onNewNode(run) {
   const node = await openNode()
   try {
-    await reachNewestFormat(node)
     await run(node)
   } finally {
     await node.close()

@@ -47,7 +47,7 @@ test.for([
   {
     bug: 'dead messages take the room of live ones',
     file: 'replicated/room.ts',
-    find: 'format < RETRIES_LOG_FORMAT ?',
+    find: 'old.heavyDeadLetters ?',
     put: 'true ?',
     violation: /is full with|had room|starves/,
   },

@@ -12,7 +12,6 @@ import { RETENTION_STEPS } from './retention.ts'
 import { type Kinds, kind, oneOf, pick, picked, type Step } from './step.ts'
 
 const MEMBERS_MAX = 5
-const MEMBERS_LOG_FORMAT = 4
 const EXIT_REMOVED = 4
 
 /** One shard, in the model and in the world. */
@@ -51,10 +50,6 @@ async function siteOf(choice: number, model: Model, world: World): Promise<Site>
   const number = choice % model.shards.length
   const site = { model, world, number, shard: model.shards[number]!, nodes: world.nodes[number]! }
   await world.disarm()
-  const hasFormat = async () => (await viewOf(site, 0)).log_format >= MEMBERS_LOG_FORMAT
-  // The log format rises only while all nodes are there.
-  if (!(await hasFormat())) await setTrouble(model, world, number)
-  await world.eventually('the log format rises', async () => soon(await hasFormat(), 'not yet'))
   return site
 }
 

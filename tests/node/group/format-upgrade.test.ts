@@ -1,18 +1,18 @@
-// Formats: what a newer release adds is used only when all nodes know it. Format 2 exists in this
-// test alone.
+// Formats: what a newer release adds is used only when all nodes know it. Below the formats in
+// which nodes serve, the leader raises at once.
 
 import { expect, test } from 'vitest'
-import { UnknownVersionError } from '../../../node/machine/formats/entry.ts'
+import { openEntry, UnknownVersionError } from '../../../node/machine/formats/entry.ts'
 import type { AddressedOp } from '../../../node/machine/records/contract.ts'
 import type { Tenants } from '../../../node/machine/records/replicated-records.ts'
 import { PUBLISH_DEADLINE_MS, startNode, startNodes, type TestNode } from '../harness.ts'
 import { SEATS, type SeatOp } from '../machine/records/seats.ts'
 
-/** To leave a seat is new in format 2. */
+/** To leave a seat is new in format 11. */
 const tenants: Tenants = {
-  seats: { ...SEATS.seats!, formatOf: (op: SeatOp) => (op.type === 'leave' ? 2 : 1) },
+  seats: { ...SEATS.seats!, formatOf: (op: SeatOp) => (op.type === 'leave' ? 11 : 0) },
 }
-const newer = { tenants, newestFormat: 2 }
+const newer = { tenants, newestFormat: 11 }
 const take: AddressedOp = ['seats', { type: 'take', seat: 'a', client: 'x', ttlMs: 5_000 }]
 const leave: AddressedOp = ['seats', { type: 'leave', token: 1 }]
 
@@ -30,8 +30,9 @@ async function pass(nodes: readonly TestNode[], seconds: number): Promise<void> 
 
 /** A cluster in use, in which n3 runs the older release. */
 async function startMixed(): Promise<TestNode[]> {
-  const nodes = await startNodes(3, newer)
-  nodes[0]!.sequencer.otherFormats.set('n3', 1)
+  const nodes = await startNodes(3, { ...newer, onFirstCatchUp() {} })
+  nodes[0]!.sequencer.otherFormats.set('n3', 10)
+  nodes[0]!.sequencer.heal()
   await ask(nodes[0]!, take)
   await pass(nodes, 100)
   return nodes
@@ -40,10 +41,7 @@ async function startMixed(): Promise<TestNode[]> {
 test('a new cluster begins with the newest format that all its nodes know', async () => {
   const nodes = await startNodes(3, newer)
 
-  await ask(nodes[0]!, take)
-  await pass(nodes, 1)
-
-  expect(formatsOf(nodes)).toEqual([2, 2, 2])
+  expect(formatsOf(nodes)).toEqual([11, 11, 11])
 })
 
 test('while one node is behind, what needs the format is refused and names it; all else works', async () => {
@@ -56,12 +54,12 @@ test('while one node is behind, what needs the format is refused and names it; a
     })
     await ask(node, take)
   }
-  expect(formatsOf(nodes)).toEqual([1, 1, 1])
+  expect(formatsOf(nodes)).toEqual([10, 10, 10])
   const { body } = await nodes[1]!.request('/cluster')
-  expect(body.log_format).toBe(1)
+  expect(body.log_format).toBe(10)
   expect(
     body.members.map((member: { newest_log_format: number }) => member.newest_log_format),
-  ).toEqual([2, 2, 1])
+  ).toEqual([11, 11, 10])
 })
 
 test('a minute after the last node is upgraded the cluster is raised, for good', async () => {
@@ -73,15 +71,15 @@ test('a minute after the last node is upgraded the cluster is raised, for good',
   await expect(ask(nodes[1]!, leave)).rejects.toMatchObject({ facts: { behind: [] } })
   await pass(nodes, 2)
 
-  expect(formatsOf(nodes)).toEqual([2, 2, 2])
+  expect(formatsOf(nodes)).toEqual([11, 11, 11])
   await ask(nodes[1]!, leave)
-  sequencer.otherFormats.set('n3', 1)
+  sequencer.otherFormats.set('n3', 10)
   await pass(nodes, 100)
-  expect(formatsOf(nodes)).toEqual([2, 2, 2])
+  expect(formatsOf(nodes)).toEqual([11, 11, 11])
 })
 
 test.each([
-  ['an older release comes back', 1],
+  ['an older release comes back', 10],
   ['the link to a node is lost', null],
 ])('the minute begins again when %s', async (_, format) => {
   const nodes = await startMixed()
@@ -93,18 +91,18 @@ test.each([
   await pass(nodes, 5)
   sequencer.otherFormats.delete('n3')
   await pass(nodes, 55)
-  expect(formatsOf(nodes)).toEqual([1, 1, 1])
+  expect(formatsOf(nodes)).toEqual([10, 10, 10])
   await pass(nodes, 10)
 
-  expect(formatsOf(nodes)).toEqual([2, 2, 2])
+  expect(formatsOf(nodes)).toEqual([11, 11, 11])
 })
 
 test('LOG_FORMAT_MAX on one node holds the cluster back', async () => {
-  const nodes = await startNodes(3, { ...newer, logFormatMax: 1 })
+  const nodes = await startNodes(3, { ...newer, logFormatMax: 10 })
 
   await pass(nodes, 100)
 
-  expect(formatsOf(nodes)).toEqual([1, 1, 1])
+  expect(formatsOf(nodes)).toEqual([10, 10, 10])
   await expect(ask(nodes[0]!, leave)).rejects.toMatchObject({ code: 'upgrading' })
 })
 
@@ -117,9 +115,44 @@ test.each(['from its log', 'from its checkpoint'])(
     const { checkpoint, entries } = await node.stop()
     const log = { checkpoint: from === 'from its log' ? null : checkpoint, entries }
     if (from === 'from its log') {
-      expect(formatsOf([await startNode({ ...newer, log })])).toEqual([2])
+      expect(formatsOf([await startNode({ ...newer, log })])).toEqual([11])
     }
 
-    await expect(startNode({ tenants, newestFormat: 1, log })).rejects.toThrow(UnknownVersionError)
+    await expect(startNode({ tenants, newestFormat: 10, log })).rejects.toThrow(UnknownVersionError)
   },
 )
+
+/** No leader has raised their log, which is in format 1. */
+const startOld = () => startNodes(3, { ...newer, onFirstCatchUp() {} })
+
+test('an old format is left at once, without a member that is away, and a write waits for that', async () => {
+  const nodes = await startOld()
+  const { sequencer } = nodes[0]
+  sequencer.otherFormats.set('n3', null)
+
+  const taken = ask(nodes[1], take)
+  sequencer.heal()
+  await taken
+
+  expect(openEntry(sequencer.entries[0].data)).toMatchObject({ type: 'raise', format: 10 })
+  await pass(nodes, 100)
+  expect(formatsOf(nodes)).toEqual([10, 10, 10])
+})
+
+test('under a leader that keeps an old format, a node is not ready and refuses writes', async () => {
+  const [n1, n2] = await startOld()
+  const { sequencer } = n1
+  n1.backend.formats.tick = () => {}
+  sequencer.otherFormats.set('n3', null)
+  sequencer.heal()
+
+  const refused = expect(ask(n2, take)).rejects.toMatchObject({
+    code: 'upgrading',
+    facts: { behind: ['n3'] },
+  })
+  await pass([n1, n2], PUBLISH_DEADLINE_MS / 1_000)
+
+  await refused
+  expect(n2.backend.unready()).toEqual(['behind'])
+  expect(sequencer.entries).toEqual([])
+})

@@ -1,14 +1,11 @@
 // QUICK_DUPLICATES through whole nodes. The simulator has the races with a stale node.
 
 import { expect, test } from 'vitest'
-import { QUICK_DUPLICATES_LOG_FORMAT } from '../../../node/machine/formats/log-format.ts'
 import { finish } from '../../../node/node.ts'
 import {
   type NodeOptions,
   PUBLISH_DEADLINE_MS,
   type Reply,
-  reachIdentity,
-  startNode,
   startNodes,
   type TestNode,
   turnsUntil,
@@ -18,7 +15,6 @@ const order = (event_id: string, total = 1) => ({ topic: 'orders', event_id, pay
 
 async function withOrders(options: NodeOptions = {}): Promise<[TestNode, TestNode, TestNode]> {
   const nodes = await startNodes(3, { quickDuplicates: true, ...options })
-  await reachIdentity(nodes[0]!)
   await nodes[0]!.publish([order('1'), order('2')])
   for (const { replica } of nodes) await replica.settle()
   return nodes as [TestNode, TestNode, TestNode]
@@ -179,12 +175,4 @@ test('a second after its last contact with a leader, a node answers no duplicate
   node.clock.advance(PUBLISH_DEADLINE_MS)
 
   expect((await reply).body).toMatchObject({ code: 'no_leader' })
-})
-
-test('with an older log format, duplicates take the log', async () => {
-  const logFormatMax = QUICK_DUPLICATES_LOG_FORMAT - 1
-  const node = await startNode({ quickDuplicates: true, logFormatMax })
-  await node.publish(order('1'))
-
-  expect(await isLogged(node, () => node.publish(order('1')))).toBe(true)
 })

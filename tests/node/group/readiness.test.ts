@@ -105,7 +105,7 @@ describe('a node that began with an empty disk', () => {
 
   test('responds with 200 to no read until it has caught up once', async () => {
     let caughtUp = 0
-    const [node] = await startNodes(3, { onFirstCatchUp: () => caughtUp++ })
+    const [node] = await startNodes(3, { onFirstCatchUp: () => caughtUp++, readyLagEntriesMax: 9 })
     const reads = CASES.filter(({ route }) => /^GET |^POST \/seen/.test(route))
     const served = []
 
@@ -135,7 +135,7 @@ describe('a node that began with an empty disk', () => {
     const [first, node] = await startNodes(3, { onFirstCatchUp: () => {}, readyLagEntriesMax: 9 })
     node.replica.pauseApply()
     const published = first.publish(EVENT)
-    await turnsUntil(() => first.backend.waiting > 0)
+    await turnsUntil(() => first.backend.pending > 0)
     node.sequencer.heal()
     await published
     const read = async (then) => {
@@ -150,7 +150,7 @@ describe('a node that began with an empty disk', () => {
   })
 
   test('waits for its own election if it is the only node', async () => {
-    const node = await startNode({ onFirstCatchUp: () => {} })
+    const node = await startNode({ onFirstCatchUp: () => {}, readyLagEntriesMax: 9 })
 
     const read = node.request('/events')
     await turnsUntil(() => node.backend.waiting > 0)

@@ -7,6 +7,7 @@ import { Waiters } from '../../../node/group/waiters.ts'
 test('a second entry goes when it has as many requests as the first, and a third one waits', () => {
   let entries = 0
   const queue = new RequestQueue({
+    isServed: () => true,
     proposer: { wake() {}, propose: () => ({ id: ++entries, done: new Promise(() => {}) }) },
     ...{ waiters: new Waiters(), clock: { isKnown: true, nowMs: 0 } },
     ...{ entryBytesTarget: 1e6, frameBytesMax: 1e7, smallEntriesMax: 2 },

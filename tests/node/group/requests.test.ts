@@ -105,8 +105,9 @@ test('a call that waits in vain is told so at its deadline', async () => {
 
 test('time passes only while something is held: an idle cluster writes nothing', async () => {
   const node = await startNode({ tenants: SEATS })
+  const founding = node.sequencer.entries.length
   await pass(node, 1_000)
-  expect(node.sequencer.entries).toHaveLength(0)
+  expect(node.sequencer.entries).toHaveLength(founding)
 
   await node.backend.request([take('x', 500)], untilMs(node))
   await pass(node, 2_000)

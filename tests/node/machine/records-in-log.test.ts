@@ -193,7 +193,15 @@ test('a record larger than a chunk is transferred, through the frames of the pee
   let after = await receiver.beginInstall(offer)
   while (!receiver.installComplete()) {
     const chunk = await sender.readChunk(offer, after, 192 * 1024)
-    const message = { type: 'Chunk', from: 'n1', to: 'n2', term: 1, session: 1, after } as const
+    const message = {
+      type: 'Piece',
+      from: 'n1',
+      to: 'n2',
+      term: 1,
+      session: 1,
+      stream: 1,
+      number: 0,
+    }
     const frame = encodeMessage({ ...message, ...chunk }, DEFAULT_LIMITS.frameBytesMax)!
     const received = decodeMessage('entries', frame.subarray(FRAME_HEAD_BYTES))
     after = await receiver.installChunk((received as typeof message & typeof chunk).data)

@@ -46,8 +46,6 @@ const GOLDEN: { readonly [Type in WireMessage['type']]: string } = {
     '9913a26e31a26e3203d920303132333435363738396162636465663031323334353637383961626364656603070206',
   PiecesAsk: '9c18a26e31a26e3203040701640205c3c2',
   Piece: '9919a26e31a26e3203040102c0c403010203',
-  ChunkAsk: '9614a26e31a26e32030464',
-  Chunk: '9815a26e31a26e32030464ccc8c403010203',
 }
 
 describe('codec', () => {
@@ -167,7 +165,7 @@ describe('codec', () => {
     const state = new Uint8Array(MESSAGE_BYTES_MAX)
     const { checkpoint } = SAMPLES.SnapshotOffer
     const offer = { ...SAMPLES.SnapshotOffer, checkpoint: { ...checkpoint, state } }
-    const chunk = { ...SAMPLES.Chunk, data: new Uint8Array(FRAME_BYTES_MAX) }
+    const chunk = { ...SAMPLES.Piece, data: new Uint8Array(FRAME_BYTES_MAX) }
 
     expect(encodeMessage(offer, FRAME_BYTES_MAX)).toBeNull()
     expect(encodeMessage(chunk, FRAME_BYTES_MAX)).toBeNull()

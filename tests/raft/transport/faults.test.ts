@@ -82,7 +82,7 @@ function acceptAsN2(socket: Socket, onMessage: (message: WireMessage) => void): 
     life: 2,
     secret: SECRET,
     about: '',
-    formats: { min: 1, max: 1 },
+    formats: { min: 1, max: 2, served: 2 },
   }
   const acceptor = new Acceptor(self, randomBytes(NONCE_BYTES))
   const decoder = new FrameDecoder(ACCEPTOR_BOUNDS)
@@ -146,7 +146,7 @@ describe('a bad network', () => {
 
     const fullest = { queuedBytes: 0 }
     while (!notes.some((note) => note.reason === 'queueFull')) {
-      transport.send({ ...SAMPLES.Chunk, data })
+      transport.send({ ...SAMPLES.Piece, data })
       await nextTurn()
       if (to().queuedBytes > fullest.queuedBytes) fullest.queuedBytes = to().queuedBytes
     }
@@ -178,14 +178,14 @@ describe('a bad network', () => {
 
     let sent = 0
     while (to().queuedBytes < 2_000_000) {
-      transport.send({ ...SAMPLES.Chunk, after: sent++, data })
+      transport.send({ ...SAMPLES.Piece, number: sent++, data })
       await nextTurn()
     }
     transport.send(SAMPLES.Vote)
     socketOfN2!.resume()
     await changes.until(() => received.length === sent + 1)
 
-    const chunks = received.flatMap((m) => (m.type === 'Chunk' ? [m.after] : []))
+    const chunks = received.flatMap((m) => (m.type === 'Piece' ? [m.number] : []))
     expect(chunks).toEqual(Array.from({ length: sent }, (_, n) => n))
     expect(received.findIndex((m) => m.type === 'Vote')).toBeLessThan(sent - 15)
   })

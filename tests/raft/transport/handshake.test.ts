@@ -29,7 +29,7 @@ const one: Self = {
   life: 11,
   secret: 'quiet',
   about: 'http://one',
-  formats: { min: 1, max: 1 },
+  formats: { min: 1, max: 4, served: 4 },
 }
 const two: Self = {
   id: 'n2',
@@ -38,7 +38,7 @@ const two: Self = {
   life: 22,
   secret: 'quiet',
   about: '',
-  formats: { min: 1, max: 1 },
+  formats: { min: 1, max: 4, served: 4 },
 }
 
 const nonce = (fill: number): Buffer => Buffer.alloc(NONCE_BYTES, fill)
@@ -83,7 +83,7 @@ describe('handshake', () => {
         store: one.store,
         life: 11,
         about: one.about,
-        newestFormat: 1,
+        newestFormat: 4,
         cluster: clusterOf(members),
       },
     })
@@ -120,27 +120,24 @@ describe('handshake', () => {
   })
 
   test.each([
-    ['the dialler', { min: 4, max: 4 }, { min: 1, max: 4 }],
-    ['the acceptor', { min: 1, max: 4 }, { min: 4, max: 4 }],
-  ])(
-    'a stranger is admitted if %s uses format 4, but only with the secret',
-    (_, dials, accepts) => {
-      const stranger = { ...one, id: 'n9', members: ['n2', 'n9'], formats: dials }
-      const member = { ...two, formats: accepts }
+    ['the dialler', { min: 4, max: 4 }, { min: 1, max: 4, served: 4 }],
+    ['the acceptor', { min: 1, max: 4 }, { min: 4, max: 4, served: 4 }],
+  ])('a stranger is admitted if %s serves, but only with the secret', (_, dials, accepts) => {
+    const stranger = { ...one, id: 'n9', members: ['n2', 'n9'], formats: dials }
+    const member = { ...two, formats: accepts }
 
-      expect(meet(dialler(stranger), acceptor(member)).acceptor).toMatchObject({
-        type: 'proven',
-        identity: { peer: 'n9', cluster: clusterOf(['n9', 'n2']) },
-      })
-      expect(
-        meet(dialler({ ...stranger, secret: 'loud' }), acceptor(member)).acceptor,
-      ).toMatchObject({
+    expect(meet(dialler(stranger), acceptor(member)).acceptor).toMatchObject({
+      type: 'proven',
+      identity: { peer: 'n9', cluster: clusterOf(['n9', 'n2']) },
+    })
+    expect(meet(dialler({ ...stranger, secret: 'loud' }), acceptor(member)).acceptor).toMatchObject(
+      {
         reason: 'wrong_secret',
-      })
-    },
-  )
+      },
+    )
+  })
 
-  test('an invited node is admitted before either side has applied the switch to format 4', () => {
+  test('an invited node is admitted before either side serves', () => {
     expect(meet(dialler({ ...one, id: 'n9' }), acceptor()).acceptor.type).toBe('proven')
   })
 
@@ -192,9 +189,16 @@ describe('handshake', () => {
     expect(met.acceptor).toMatchObject({ type: 'proven', identity: { newestFormat: newest } })
   })
 
+  test('a peer that knows no format in which this node serves is told so, whatever the cluster uses', () => {
+    const met = meet(dialler({ ...one, formats: { min: 3, max: 3 } }), acceptor())
+
+    const detail = 'n2 needs format 4 or a later one, and the older release knows only up to 3'
+    expect(met.dialler).toMatchObject({ type: 'refusedByPeer', reason: 'format', detail })
+  })
+
   test('the formats are judged before the rest is read, which another release may have changed', () => {
     const packr = new Packr({ useRecords: false })
-    const hello = packr.pack([packr.pack([4, 7, 'something', 'else'])])
+    const hello = packr.pack([packr.pack([5, 7, 'something', 'else'])])
 
     expect(acceptor().step(FRAME.hello, hello)).toMatchObject({ type: 'refused', reason: 'format' })
   })

@@ -85,8 +85,6 @@ export const SAMPLES: {
       ...{ received: 2, upTo: 5, again: true, refused: false },
     },
     Piece: { type: 'Piece', ...envelope, session: 4, stream: 1, number: 2, next: null, data },
-    ChunkAsk: { type: 'ChunkAsk', ...envelope, session: 4, after: 100 },
-    Chunk: { type: 'Chunk', ...envelope, session: 4, after: 100, next: 200, data },
   }
 })()
 
@@ -163,8 +161,6 @@ const bodies: { readonly [Type in WireMessage['type']]: Record<string, fc.Arbitr
     ...{ received: count, upTo: count, again: fc.boolean(), refused: fc.boolean() },
   },
   Piece: { session: count, stream: count, number: count, next: fc.option(count), data: bytes },
-  ChunkAsk: { session: count, after: count },
-  Chunk: { session: count, after: count, next: count, data: bytes },
 }
 
 export const anyMessage: fc.Arbitrary<WireMessage> = fc.oneof(

@@ -68,8 +68,6 @@ describe('queue', () => {
 
     expect(ordered.map((message) => message.type).toSorted()).toEqual([
       'Append',
-      'Chunk',
-      'ChunkAsk',
       'Commit',
       'Piece',
       'Propose',

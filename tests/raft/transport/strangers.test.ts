@@ -23,7 +23,7 @@ async function open(id: string, founders: string[], more: Partial<TcpTransportOp
   const transport = new TcpTransport({
     ...{ id, peers: { [id]: `http://${HOST}:1` }, listenHost: HOST, listenPort: 0 },
     ...{ secret: 'a secret of the tests', store: STORE, life: opened.length, random: () => 0.5 },
-    formats: () => ({ min: 4, max: 4 }),
+    formats: () => ({ min: 4, max: 4, served: 4 }),
     onNote: ({ type, direction, reason }) => hear(`${type} ${direction} ${reason}`, notes),
     onReport: (peer) => hear(`report ${peer}`),
     onStrangerReport: (peer) => hear(`stranger's report ${peer}`),

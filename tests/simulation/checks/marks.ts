@@ -215,7 +215,6 @@ export class Marks implements Observer {
         else this.hit('a read is confirmed for a follower')
         return
       case 'PiecesAsk':
-      case 'ChunkAsk':
         if (message.after > 0) this.hit('a snapshot comes in several chunks')
     }
   }

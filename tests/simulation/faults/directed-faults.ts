@@ -8,8 +8,6 @@ import type { Fault } from './faults.ts'
 import { FORGETFUL_FAULTS } from './forgetful-faults.ts'
 import { directed } from './scene.ts'
 
-const ASKS = new Set(['ChunkAsk', 'PiecesAsk'])
-
 export const DIRECTED_FAULTS = {
   'a tail that only a follower has': directed(14, (scene) => {
     // A leader that hears of no acknowledgement fills two logs, then only one; it loses its own end, and whoever still has it
@@ -115,7 +113,7 @@ export const DIRECTED_FAULTS = {
             scene.at(0.01, () => scene.letGo(asks))
           }
           if (id !== follower.id || message.to !== leader.id) return
-          if (!ASKS.has(message.type) || grown) {
+          if (message.type !== 'PiecesAsk' || grown) {
             if (silent) scene.hold(message)
             return
           }
@@ -172,7 +170,7 @@ export const DIRECTED_FAULTS = {
       },
       sent: ({ id }, { type }) => {
         const { storeSlow, storeUs } = disk
-        if (lost && id === follower.id && ASKS.has(type))
+        if (lost && id === follower.id && type === 'PiecesAsk')
           follower.diskWeather = { ...follower.diskWeather, storeSlow, storeUs }
       },
     })
@@ -216,7 +214,7 @@ export const DIRECTED_FAULTS = {
           isBack = true
           scene.at(0.01, () => scene.letGo(asks))
         }
-        if (isBack || !ASKS.has(message.type) || message.to !== returning.id) return
+        if (isBack || message.type !== 'PiecesAsk' || message.to !== returning.id) return
         scene.hold(message, asks)
         if (asks.length > 1) return
         scene.publish(returning)

@@ -252,8 +252,7 @@ export const FORGETFUL_FAULTS = {
     cluster.forget(follower, 'lost', () => follower.wipe())
     scene.start(follower)
     scene.whenArrives(
-      ({ type, to }) =>
-        (type === 'Chunk' || type === 'Piece') && to === follower.id && --chunksLeft === 0,
+      ({ type, to }) => type === 'Piece' && to === follower.id && --chunksLeft === 0,
       () =>
         scene.at(0.1 * random.float(), () => {
           // Another damaged chunk would empty the store, and hide what the first half has left.

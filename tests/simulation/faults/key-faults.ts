@@ -1,6 +1,5 @@
 // A disk damages or drops keys of any kind. No other node may store anything else because of it (I31).
 
-import { BASIS_LOG_FORMAT } from '../../../node/machine/formats/log-format.ts'
 import type { SimCluster } from '../world/sim-cluster.ts'
 import type { SimNode } from '../world/sim-node.ts'
 import type { KeyDamage } from '../world/sim-store.ts'
@@ -24,7 +23,7 @@ export const KEY_FAULTS = {
     const [node, intact] = random.shuffle(cluster.voters)
     if (node === undefined || intact === undefined) return
     cluster.eraseShifted(node, intact, (key) => {
-      const hasBasis = (node.running?.machine.records.format ?? 0) >= BASIS_LOG_FORMAT
+      const hasBasis = node.running?.backend.formats.isServed === true
       if (!hasBasis || !cluster.maySuffer(node) || node.storeDisk.isDamaged) return false
       cluster.world.after(TRACELESS_US, 'a loss shows', () => node.storeDisk.revealLoss())
       return node.loseKey(key)

@@ -4,7 +4,10 @@
 import { SekaliError } from '../../../client/errors.ts'
 import type { Group } from '../../../node/capabilities/queue/replicated/group.ts'
 import { EventCursor } from '../../../node/machine/formats/command.ts'
-import { JOBS_LOG_FORMAT, NEWEST_LOG_FORMAT } from '../../../node/machine/formats/log-format.ts'
+import {
+  NEWEST_LOG_FORMAT,
+  OLDEST_SERVED_LOG_FORMAT,
+} from '../../../node/machine/formats/log-format.ts'
 import { broken } from '../checks/broken.ts'
 import { ROUNDING_MS } from '../checks/job-model.ts'
 import { JobWitness } from '../checks/job-witness.ts'
@@ -105,9 +108,8 @@ export class Jobs {
     if (plan.changes !== null) return
     if (machines.length > 2) random.pick(machines).wallOffsetMs = random.pick([YEAR_MS, -YEAR_MS])
     if (random.chance(0.75)) return
-    const oldFormat = random.between(JOBS_LOG_FORMAT - 1, NEWEST_LOG_FORMAT - 1)
     for (const node of machines) {
-      node.newestFormat = oldFormat
+      node.newestFormat = OLDEST_SERVED_LOG_FORMAT
       this.#world.after((random.float() * plan.safetyUs) / 6, 'another release', () => {
         node.crash('kill')
         node.newestFormat = NEWEST_LOG_FORMAT

@@ -1,11 +1,12 @@
 // An operator who brings a newer release to the nodes, one after the other, and sometimes puts the
 // older one back; and clients that ask for what only the newer one can do.
 //
-// Nothing of format 2 may be proposed before the cluster is raised to it. And no leader may raise
+// Nothing of the newest format may be proposed before the cluster is raised to it. And no leader may raise
 // it while a node runs the older release, unless that node has only just come back with it.
 
 import { SekaliError } from '../../../client/errors.ts'
 import { openEntry } from '../../../node/machine/formats/entry.ts'
+import { NEWEST_LOG_FORMAT } from '../../../node/machine/formats/log-format.ts'
 import type { Entry } from '../../../raft/core/types.ts'
 import type { LogWrite } from '../../../raft/ports.ts'
 import { broken } from '../checks/broken.ts'
@@ -25,6 +26,8 @@ const DEADLINE_MS = 3_000
  */
 const NOTICED_US = 3 * SECOND
 const ALL_RAISED_US = 60 * SECOND
+
+const isRaiseToNewest = ({ type, format }) => type === 'raise' && format === NEWEST_LOG_FORMAT
 
 export class Upgrades implements Observer {
   readonly #cluster: SimCluster
@@ -55,7 +58,8 @@ export class Upgrades implements Observer {
   /** The cluster is raised, and each node does what only the newer release can do. */
   async ended(): Promise<void> {
     const { world, nodes } = this.#cluster
-    const isRaised = (node: SimNode) => (node.running?.backend.formats.own.min ?? 0) >= 2
+    const isRaised = (node: SimNode) =>
+      (node.running?.backend.formats.own.min ?? 0) >= NEWEST_LOG_FORMAT
     await world.until(() => nodes.every(isRaised), ALL_RAISED_US, 'the cluster is raised')
     for (const node of nodes) {
       let isDone = false
@@ -63,7 +67,7 @@ export class Upgrades implements Observer {
         while (!isDone) isDone = await this.#ask(node)
       }
       ask().catch((error) => world.fail(error))
-      await world.until(() => isDone, 10 * SECOND, `${node.id} does what needs format 2`)
+      await world.until(() => isDone, 10 * SECOND, `${node.id} does what needs the newest format`)
     }
   }
 
@@ -72,10 +76,13 @@ export class Upgrades implements Observer {
     for (const entry of entries) {
       if (entry.type !== 'normal') continue
       const content = openEntry(entry.data)
-      if (content.type === 'raise') this.#raising()
+      if (isRaiseToNewest(content)) this.#raising()
       if (content.type !== 'requests' || this.#isRaised) continue
       if (content.requests.some(({ ops }) => ops.some(([name]) => name === COUNT[0])))
-        broken('formats', `entry ${entry.index} needs format 2, to which nobody has been raised`)
+        broken(
+          'formats',
+          `entry ${entry.index} needs the newest format, to which nobody has been raised`,
+        )
     }
   }
 
@@ -83,7 +90,7 @@ export class Upgrades implements Observer {
     for (const { type, term, data } of entries) {
       if (type !== 'normal') continue
       const content = openEntry(data)
-      if (content.type === 'raise' && content.term === term) this.#isRaised = true
+      if (isRaiseToNewest(content) && content.term === term) this.#isRaised = true
     }
   }
 

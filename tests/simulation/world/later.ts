@@ -1,6 +1,7 @@
-// What this release can do, and an older one cannot: a capability of format 2, which exists in
-// simulations alone.
+// What this release can do, and an older one cannot: a capability of the newest log format, which
+// exists in simulations alone.
 
+import { NEWEST_LOG_FORMAT } from '../../../node/machine/formats/log-format.ts'
 import type { AddressedOp, Machine, Records } from '../../../node/machine/records/contract.ts'
 import type { Tenants } from '../../../node/machine/records/replicated-records.ts'
 
@@ -23,7 +24,11 @@ class Counter implements Machine<null, number> {
 }
 
 export const LATER: Tenants = {
-  later: { create: (records) => new Counter(records), bytesMax: 1_000, formatOf: () => 2 },
+  later: {
+    create: (records) => new Counter(records),
+    bytesMax: 1_000,
+    formatOf: () => NEWEST_LOG_FORMAT,
+  },
 }
 
 export const COUNT: AddressedOp = ['later', null]

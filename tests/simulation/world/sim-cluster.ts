@@ -127,7 +127,6 @@ export class SimCluster {
       damagedChunks: plan.damagedChunks,
       shard: plan.shard,
       sleeps: plan.sleeps,
-      packs: plan.packs,
       logs: plan.logs,
       quickDuplicates: plan.quickDuplicates === true,
       damagesKeys: plan.damagesKeys,

@@ -11,7 +11,6 @@
 //
 // Messages are handed over as they are: they are immutable, and the codec has tests of its own.
 
-import { MEMBERS_LOG_FORMAT } from '../../../node/capabilities/members/index.ts'
 import { type ShardClaim, shardConflict } from '../../../node/config/shard.ts'
 import type { NodeId, StoreId, WireMessage } from '../../../raft/core/types.ts'
 import type { Transport, TransportEvents } from '../../../raft/ports.ts'
@@ -373,7 +372,7 @@ export class SimNetwork {
     if (shardConflict(to.claim(), from.claim()) !== null) return false
     // As in the handshake.
     const [sender, receiver] = [from.formats(), to.formats()]
-    const knowsStrangers = Math.max(sender.min, receiver.min) >= MEMBERS_LOG_FORMAT
+    const knowsStrangers = Math.max(sender.min, receiver.min) >= receiver.served
     if (from.founders !== to.founders && !knowsStrangers) return false
     return sender.max >= receiver.min && receiver.max >= sender.min
   }
@@ -506,7 +505,7 @@ export class SimTransport implements Transport {
 
   /** `store`: of the link that it comes on, null if a stranger's. A paused process may wake to another one. */
   receive(message: WireMessage, store: StoreId | null): void {
-    const bulk = ['Chunk', 'ChunkAsk', 'Piece', 'PiecesAsk'].includes(message.type)
+    const bulk = ['Piece', 'PiecesAsk'].includes(message.type)
     this.enter(() => {
       const fits = store === null || this.#shown.get(message.from) === store
       if (!this.#closed && fits) this.#events?.message(message)

@@ -13,12 +13,15 @@ import { queue } from '../../../node/capabilities/queue/index.ts'
 import { retention } from '../../../node/capabilities/retention/index.ts'
 import { sessions } from '../../../node/front/http/preconditions.ts'
 import { type Group, openGroup } from '../../../node/group/group.ts'
+import { beginConversion } from '../../../node/legacy/conversion.ts'
 import { CheckedStore } from '../../../node/leveldb/checked-store.ts'
-import { beginConversion } from '../../../node/leveldb/conversion.ts'
 import { APPLIED_MARK, decodeAppliedMark, FORMAT_MARK } from '../../../node/leveldb/marks.ts'
 import type { SortedStore } from '../../../node/leveldb/sorted-store.ts'
 import { verifiedStore } from '../../../node/leveldb/verified-store.ts'
-import { NEWEST_LOG_FORMAT, PACKS_LOG_FORMAT } from '../../../node/machine/formats/log-format.ts'
+import {
+  NEWEST_LOG_FORMAT,
+  OLDEST_SERVED_LOG_FORMAT,
+} from '../../../node/machine/formats/log-format.ts'
 import type { StoreStats } from '../../../node/machine/queries/types.ts'
 import type { Tenants } from '../../../node/machine/records/replicated-records.ts'
 import type { RaftConfig } from '../../../raft/core/config.ts'
@@ -90,7 +93,6 @@ export interface NodeSurroundings {
   readonly damagedChunks: number
   readonly shard: number | null
   readonly sleeps: boolean
-  readonly packs: boolean
   readonly logs: Logs
   readonly damagesKeys: boolean
   readonly quickDuplicates: boolean
@@ -114,7 +116,7 @@ export class SimNode implements Observed {
   diskWeather: DiskWeather
   /** How likely a chunk of a snapshot that is read here has a bit flipped. */
   damagedChunks: number
-  /** The older release knows log format 1. This one begins with the next start. */
+  /** The older release knows only the oldest format in which nodes serve. This one begins with the next start. */
   release: 1 | 2 = 2
   /** From its next start on, whatever `release` and the plan say. */
   newestFormat: number | undefined
@@ -353,9 +355,8 @@ export class SimNode implements Observed {
   // ---- Inside ----
 
   async #boot(life: Life): Promise<void> {
-    const { world, network, changes, settings, observers, packs, logs, damagesKeys } = this.#around
+    const { world, network, changes, settings, observers, logs, damagesKeys } = this.#around
     const { quickDuplicates } = this.#around
-    const newest = packs || logs || damagesKeys ? NEWEST_LOG_FORMAT : PACKS_LOG_FORMAT - 1
     if (this.logDisk.durable === null) {
       this.#peers = this.peersWhenEmpty()
       this.emptySince = this.#around.lastApplied()
@@ -431,16 +432,15 @@ export class SimNode implements Observed {
       purgeStepEvents: PURGE_STEP_EVENTS,
       ...BLOCK_SIZES,
       tenants: { ...TENANTS, ...(release === 2 && LATER) },
-      // One run in four stays at format 2, as a cluster with LOG_FORMAT_MAX does.
+      // One run in four stays at the older format, as a cluster with LOG_FORMAT_MAX does.
       newestFormat:
         this.newestFormat ??
         (release === 1 ||
         (world.seed % 4 === 0 && !changes && !damagesKeys && !logs && !quickDuplicates)
-          ? release
-          : newest),
+          ? OLDEST_SERVED_LOG_FORMAT
+          : NEWEST_LOG_FORMAT),
       newestFormatOf: (peer) => network.newestFormatOf(peer, this.id),
-      // No member changes before the format is raised.
-      formatKnownForMs: changes === null ? LEVEL_KNOWN_FOR_MS : LEVEL_KNOWN_FOR_MS / 8,
+      formatKnownForMs: LEVEL_KNOWN_FOR_MS,
       shard: this.#around.shard,
       linked: (peer) => network.linked(peer, this.id),
       reaches: (peer) => network.linked(this.id, peer),

@@ -73,7 +73,7 @@ export const DAMAGE: readonly Plant[] = [
     'return found.map((stored) => stored && stored.subarray(0, stored.length - 4))',
   ),
   conversion(
-    'leveldb/conversion.ts',
+    'legacy/conversion.ts',
     'the mark of the conversion is written before the values',
     'const last = await this.#convert(batch)',
     `const last = await this.#convert(batch)
@@ -82,13 +82,13 @@ export const DAMAGE: readonly Plant[] = [
       await mark.write({ sync: true })`,
   ),
   conversion(
-    'leveldb/conversion.ts',
+    'legacy/conversion.ts',
     'a write during the conversion always gets a checksum',
     'isDone ? withChecksum(key, value) : value',
     'withChecksum(key, value)',
   ),
   conversion(
-    'leveldb/conversion.ts',
+    'legacy/conversion.ts',
     'the values of the conversion are not synced',
     'await batch.write({ sync: true })\n      this.#done',
     'await batch.write()\n      this.#done',

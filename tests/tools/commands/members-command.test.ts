@@ -14,7 +14,7 @@ import { MembersMachine } from '../../../node/capabilities/members/index.ts'
 import { shardMark } from '../../../node/config/shard.ts'
 import { createApiServer } from '../../../node/front/http/server.ts'
 import { REPORT_EVERY_MS } from '../../../node/peers/gossip.ts'
-import { reachNewestFormat, startNodes, type TestNode } from '../../node/harness.ts'
+import { startNodes, type TestNode } from '../../node/harness.ts'
 import { IS_FULL } from '../../volume.ts'
 
 const COMMAND = join(import.meta.dirname, '..', '..', '..', 'cluster', 'sekali.mjs')
@@ -26,15 +26,6 @@ async function listen({ api, app }: TestNode): Promise<string> {
   return `http://127.0.0.1:${await server.listen('127.0.0.1', 0)}`
 }
 
-/** The same cluster through n3, which has no /members. */
-async function listenAsOld(node: TestNode): Promise<string> {
-  const server = createServer(async ({ url }, response) => {
-    const { status, text } = await node.request(url!.replace('/members', '/nothing'))
-    response.writeHead(status, { [HEADERS.node]: 'n3' }).end(text)
-  })
-  return listenPlain(server)
-}
-
 async function listenPlain(server: Server): Promise<string> {
   onTestFinished(() => void server.close())
   await once(server.listen(0, '127.0.0.1'), 'listening')
@@ -43,7 +34,6 @@ async function listenPlain(server: Server): Promise<string> {
 
 async function start(count: number, shard?: Shard) {
   const node = (await startNodes(count, { ...(shard && { shard }) }))[0]!
-  await reachNewestFormat(node)
   return {
     node,
     url: await listen(node),
@@ -97,28 +87,9 @@ test('`add` does not wait for a node of another shard', async () => {
   })
 })
 
-test('a change waits for the upgrade, names who needs it, and spares a node without the route', async () => {
-  const node = (await startNodes(3))[0]!
-  const formatOf = vi.spyOn(node.sequencer, 'newestFormatOf')
-  formatOf.mockImplementation((id) => (id === 'n3' ? 2 : 4))
-  const [url, old] = await Promise.all([listen(node), listenAsOld(node)])
-  const members = node.backend.members()
-  const urls = [url, null, old]
-  vi.spyOn(node.backend, 'members').mockReturnValue(
-    members.map((one, at) => ({ ...one, url: urls[at]! })),
-  )
-  const reason = 'this needs log format 4: these nodes do not know it yet or are not connected: n3'
-
-  expect(await run(url, 'remove n2 --wait 2')).toEqual({
-    ...{ code: 1, stdout: '' },
-    stderr: `waiting for the upgrade: ${reason}\nsekali members: ${reason}\n`,
-  })
-})
-
 test('`add` at a follower waits until the learner reports that it has caught up', async () => {
   const nodes = await startNodes(4)
-  const [leader, follower, , learner] = nodes as [TestNode, TestNode, TestNode, TestNode]
-  await reachNewestFormat(leader)
+  const [_leader, follower, , learner] = nodes as [TestNode, TestNode, TestNode, TestNode]
   for (const { replica } of nodes) replica.voters = ['n1', 'n2', 'n3']
   follower.newcomers.push({ node_id: 'n4', peer_url: 'http://127.0.0.1:1', newest_log_format: 4 })
   const url = await listen(follower)
@@ -137,8 +108,7 @@ test('`add` at a follower waits until the learner reports that it has caught up'
 })
 
 test('a removal succeeds if the only node in reach exits after it has left the voters', async () => {
-  const [leader, leaving] = (await startNodes(3)) as [TestNode, TestNode]
-  await reachNewestFormat(leader)
+  const [_leader, leaving] = (await startNodes(3)) as [TestNode, TestNode]
   let polls = 0
   const server = createServer(async ({ url, method }, response) => {
     const { status, headers, text } = await leaving.request(url!, { method: method! })

@@ -2,11 +2,14 @@
 // send new requests and repeat old ones meanwhile. It runs with the small limits of the model test, so all
 // of that happens within a second.
 
+import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from 'vitest'
-import { NEWEST_LOG_FORMAT, PACKS_LOG_FORMAT } from '../../../node/machine/formats/log-format.ts'
+import { PACKS_LOG_FORMAT } from '../../../node/legacy/log-formats.ts'
+import { NEWEST_LOG_FORMAT } from '../../../node/machine/formats/log-format.ts'
 import { test } from '../../fixture.ts'
 import { bundled, ROOT } from '../../model/checkout.ts'
+import { codeOf } from '../../released/releases.ts'
 import { streamsOf } from '../../simulation/world/stream.ts'
 import { volume } from '../../volume.ts'
 
@@ -28,17 +31,19 @@ async function ship(url, request) {
 test.for(Array.from({ length: STORES }, (_, seed) => seed + 1))(
   `${KILLS} kills during the conversion of store %i lose and double nothing`,
   { timeout: 300_000 },
-  async (seed, { newCluster }) => {
+  async (seed, { newCluster, directory, ports }) => {
     const entry = (await bundled(ROOT))('node')
     const env = { PEER_WAIT_MS: '0', CHECKPOINT_BYTES: '1048576' }
-    const cluster = await newCluster({ count: 1, entry, env, isStarted: false })
-    const [url, random] = [cluster.url('n1'), streamsOf(seed).faults]
+    const both = { count: 1, data: path.join(directory, 'data'), ports, isStarted: false }
+    const old = await newCluster({ ...both, entry: `${codeOf('be81193', directory)}/node/main.ts` })
+    const [url, random] = [old.url('n1'), streamsOf(seed).faults]
     const get = async (route) => (await fetch(url + route)).text()
-    cluster.start('n1', { LOG_FORMAT_MAX: `${PACKS_LOG_FORMAT - 1}` })
-    await cluster.waitForAll()
+    old.start('n1', { LOG_FORMAT_MAX: `${PACKS_LOG_FORMAT - 1}` })
+    await old.waitForAll()
     let acknowledged = 0
     while (acknowledged < 100) expect(await ship(url, acknowledged++)).toBe(true)
-    await cluster.stop('n1')
+    await old.stopAll()
+    const cluster = await newCluster({ ...both, entry, env })
 
     for (let kill = 0; kill < KILLS; kill++) {
       await cluster.up()

@@ -1,16 +1,19 @@
-// Rolling upgrades from releases whose code comes from this clone's history. 415e360 is the last one without packs: nobody
-// packs while such a node is a member, and it refuses a store with packs. be81193 reads less from a log line.
+// Upgrades from releases whose code comes from this clone's history: a rolling one from the last release, and one stop
+// of all nodes for older ones. be81193 reads less from a log line.
 
-import { once } from 'node:events'
-import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect } from 'vitest'
 import { nodeProgram } from '../../../cluster/local/node-program.ts'
+import {
+  NEWEST_LOG_FORMAT,
+  OLDEST_SERVED_LOG_FORMAT,
+} from '../../../node/machine/formats/log-format.ts'
 import { compare, run } from '../../cluster/load.ts'
 import { test } from '../../fixture.ts'
 import { checkOut, fileOf } from '../../released/releases.ts'
 
-const RELEASE = '415e360'
+const LAST_RELEASE = '5556d54'
 const ROOT = path.join(import.meta.dirname, '../../..')
 
 async function clusterOf(release, directory, newCluster) {
@@ -22,25 +25,17 @@ async function clusterOf(release, directory, newCluster) {
   return { OLD, NEW, cluster: await newCluster({ entry: file('entry.mjs'), env: OLD }) }
 }
 
-test(`nodes of ${RELEASE} share the cluster until the last one is upgraded`, async ({
+test('nodes of the last release share the cluster, and can come back until the last one is upgraded', async ({
   directory,
   newCluster,
 }) => {
-  const { cluster, OLD, NEW } = await clusterOf(RELEASE, directory, newCluster)
+  const { cluster, OLD, NEW } = await clusterOf(LAST_RELEASE, directory, newCluster)
   const sekali = cluster.client()
-  const get = async (url, route) => (await fetch(url + route)).json()
-  const packing = async () => {
-    const { nodes } = await get(cluster.url('n2'), '/overview')
-    return nodes.filter(({ report }) => report?.packed?.stored_bytes > 0).length
-  }
+  const format = async () => (await (await fetch(`${cluster.url('n2')}/cluster`)).json()).log_format
   let published = 0
   const restart = async (id, release) => {
     await cluster.stop(id)
-    const event = () => ({
-      topic: 't',
-      event_id: `${published}`,
-      payload: { n: `#${published++}#` },
-    })
+    const event = () => ({ topic: 't', event_id: `${published++}` })
     await Promise.all(Array.from({ length: 2_000 }, () => sekali.publish(event())))
     cluster.start(id, release)
     await cluster.waitForAll()
@@ -49,25 +44,47 @@ test(`nodes of ${RELEASE} share the cluster until the last one is upgraded`, asy
   await restart('n1', NEW)
   await restart('n2', NEW)
   await restart('n1', OLD)
-  await restart('n1', NEW)
-  expect(await compare(cluster.urls)).toMatchObject({ code: 0 })
-  expect(await packing()).toBe(0)
-  const query = '/events?contains=%23123&limit=11&consistency=linearizable'
-  const { events } = await get(cluster.url('n3'), query)
-  await restart('n3', NEW)
-
-  await expect.poll(packing, { timeout: 150_000, interval: 500 }).toBe(3)
-  expect(events).toHaveLength(11)
-  for (const url of cluster.urls) expect((await get(url, query)).events).toEqual(events)
   await cluster.stop('n1')
-  cluster.start('n1', OLD)
-  expect(await once(cluster, 'exited')).toMatchObject([{ code: 6 }])
+  rmSync(cluster.dataDir.nodeDir('n1'), { recursive: true })
   cluster.start('n1', NEW)
   await cluster.waitForAll()
+  await expect.poll(() => compare(cluster.urls), { timeout: 60_000 }).toMatchObject({ code: 0 })
+  expect(await format()).toBe(OLDEST_SERVED_LOG_FORMAT)
+  await restart('n3', NEW)
+
+  await expect.poll(format, { timeout: 150_000, interval: 500 }).toBe(NEWEST_LOG_FORMAT)
   expect(await compare(cluster.urls)).toMatchObject({ code: 0 })
+  const stats = await fetch(`${cluster.url('n1')}/stats?consistency=linearizable`)
+  expect(await stats.json()).toMatchObject({ unique_processed: published })
 }, 400_000)
 
-test('the logs that be81193 has stored add no event and no conflict at any step of an upgrade', async ({
+test('nodes of 0.7 are told that they are too old, and their cluster works after one stop', async ({
+  directory,
+  newCluster,
+}) => {
+  const { cluster, NEW } = await clusterOf('5d0dbb0', directory, newCluster)
+  const logOf = (id) => () => readFileSync(cluster.dataDir.logPath(id), 'utf8')
+  const post = (id) =>
+    fetch(`${cluster.url(id)}/publish`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ topic: 't', event_id: 'e' }),
+    }).then((response) => response.json())
+  await post('n1')
+
+  await cluster.stop('n1')
+  cluster.start('n1', NEW)
+
+  await expect.poll(logOf('n2'), { timeout: 60_000 }).toContain('n1 needs format 10 or a later one')
+  await expect.poll(logOf('n1'), { timeout: 60_000 }).toContain('or one stop of all nodes')
+  expect((await fetch(`${cluster.url('n1')}/readyz`)).status).toBe(503)
+  await Promise.all(['n2', 'n3'].map((id) => cluster.stop(id)))
+  for (const id of ['n2', 'n3']) cluster.start(id, NEW)
+  await cluster.waitForAll()
+  expect(await post('n1')).toMatchObject({ results: [{ outcome: 'duplicate' }] })
+}, 200_000)
+
+test('the logs that be81193 has stored add no event and no conflict after the upgrade', async ({
   directory,
   newCluster,
 }) => {
@@ -101,94 +118,13 @@ test('the logs that be81193 has stored add no event and no conflict at any step 
     (await fetch(`${cluster.url('n1')}/stats?consistency=linearizable`)).json()
   await send(cluster.url('n1'))
   await ship(directory)
-  const { last_position, conflicts } = await stats()
+  const { last_position } = await stats()
   expect(last_position).toBeGreaterThan(requests.length + files.length)
 
-  for (const id of ['n1', 'n2', 'n3']) {
-    await cluster.stop(id)
-    cluster.start(id, NEW)
-    await cluster.waitForAll()
-    await Promise.all([...cluster.urls.map(send), ship(id === 'n2' ? directory : ROOT)])
+  await Promise.all(cluster.ids.map((id) => cluster.stop(id)))
+  for (const id of cluster.ids) cluster.start(id, NEW)
+  await cluster.waitForAll()
+  await Promise.all([...cluster.urls.map(send), ship(ROOT)])
 
-    expect(await stats(), id).toMatchObject({ last_position, conflicts })
-  }
-  expect(conflicts).toBe(0)
+  expect(await stats()).toMatchObject({ last_position, conflicts: 0 })
 }, 200_000)
-
-test('a worker of 856617d works through the upgrade, and then also gets scheduled and replayed jobs', async ({
-  directory,
-  newCluster,
-  teardown,
-}) => {
-  const { cluster, NEW } = await clusterOf('856617d', directory, newCluster)
-  const { Sekali } = await import(path.join(directory, 'client/index.ts'))
-  const old = new Sekali({ nodes: cluster.urls })
-  teardown.add(() => old.close())
-  const worked = []
-  old.work('jobs', { onError() {} }, ({ id }) => void worked.push(id))
-  const post = async (route, fields) => {
-    const init = { method: 'POST', headers: { 'content-type': 'application/json' } }
-    const body = JSON.stringify({ topic: 'jobs', ...fields })
-    return (await fetch(cluster.url('n1') + route, { ...init, body })).json()
-  }
-  const schedule = () => post('/publish', { event_id: 'later', delay_sec: 1 })
-  const patiently = { timeout: 150_000, interval: 500 }
-
-  for (const id of cluster.ids) {
-    await cluster.stop(id)
-    cluster.start(id, NEW)
-    await cluster.waitForAll()
-    await old.publish({ topic: 'jobs', event_id: id })
-    await expect.poll(() => worked, patiently).toContain(id)
-    expect(await compare(cluster.urls)).toMatchObject({ code: 0 })
-    if (id !== 'n3') expect(await schedule()).toMatchObject({ code: 'upgrading' })
-  }
-
-  await expect.poll(schedule, patiently).toMatchObject({ accepted: 1 })
-  await expect.poll(() => worked.at(-1), patiently).toBe('later')
-  await post('/queue/replay', { name: 'again', positions: [1] })
-  await expect.poll(() => worked.at(-1), patiently).toBe('n1')
-  expect(await compare(cluster.urls)).toMatchObject({ code: 0 })
-}, 400_000)
-
-test('the workers of 0.6 and of today both work with the nodes of either', async ({
-  directory,
-  newCluster,
-  teardown,
-}) => {
-  const { cluster, OLD, NEW } = await clusterOf('36fe3db', directory, newCluster)
-  const { Sekali } = await import(path.join(directory, 'client/index.ts'))
-  const old = new Sekali({ nodes: cluster.urls })
-  teardown.add(() => old.close())
-  const jobs = cluster.client().topic('jobs')
-  const worked = { old: [], new: [] }
-  const optionsOf = (group) => ({ group, retrySeconds: [1], onError() {} })
-  const failingOnce = (group) => (message) => {
-    if (message.deliveries === 1) throw new Error('not yet')
-    worked[group].push(message.id)
-  }
-  old.work('jobs', optionsOf('old'), failingOnce('old'))
-  jobs.work({ ...optionsOf('new'), onWarning() {} }, failingOnce('new'))
-  const published = []
-  const expectWork = async (id) => {
-    await jobs.publish(id, {})
-    published.push(id)
-    await expect.poll(() => worked, { timeout: 60_000 }).toEqual({ old: published, new: published })
-  }
-
-  await expectWork('before')
-  // 0.6 must read a log that has saved commit indexes, also after a crash.
-  for (const release of [NEW, OLD]) {
-    await cluster.kill('n1', 'SIGKILL')
-    cluster.start('n1', release)
-    await cluster.waitForAll()
-    await expectWork(release === NEW ? 'upgraded' : 'rolled back')
-  }
-  for (const id of cluster.ids) {
-    await cluster.stop(id)
-    cluster.start(id, NEW)
-    await cluster.waitForAll()
-    await expectWork(id)
-  }
-  expect(await compare(cluster.urls)).toMatchObject({ code: 0 })
-}, 300_000)

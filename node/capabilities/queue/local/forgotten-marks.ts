@@ -29,7 +29,7 @@ export class ForgottenMarks {
       return await call()
     } catch (error) {
       const isAtLimit = error instanceof SekaliError && error.facts.limit?.name === 'queueMarksMax'
-      if (!isAtLimit || !this.#events.hasForgotten || !this.#machine.hasRetriesFormat) throw error
+      if (!isAtLimit || !this.#events.hasForgotten) throw error
       const { version } = this.#events.cuts
       await this.#turns.run(() => this.#freeAll(version))
       return call()

@@ -114,7 +114,7 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
         watermark.expect(0)
         for (const { finder } of this.#activeGroups.values()) finder.noteNewEvents()
       }
-      if (this.machine.hasSchedule) watermark.tick()
+      watermark.tick()
       this.#aged.moved()
       for (const { workers } of this.#activeGroups.values()) if (workers.count > 0) workers.moved()
       this.#loadBacklogs()
@@ -187,8 +187,7 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
 
   /** For messages whose events are forgotten: nobody can work on them. */
   async drop(group: Group, positions: readonly number[], token?: number): Promise<void> {
-    const type = this.machine.countsLosses ? 'drop' : 'ack'
-    await this.ask({ type, group: group.number, positions, token })
+    await this.ask({ type: 'drop', group: group.number, positions, token })
   }
 
   async setBase({ number }: Group, base: number): Promise<void> {

@@ -89,7 +89,6 @@ export class Sweep {
   }
 
   async #sweep(group: Group, run: Run): Promise<void> {
-    if (!this.#service.machine.countsLosses) return
     try {
       if (group.record.base === undefined) await run(() => this.#beginToCount(group))
       if (this.#node.backend.events.hasForgotten) await this.#round(group, run)

@@ -1,10 +1,6 @@
 // The consumer groups of the queue: their records, and what they share.
 
-import {
-  FAIR_GROUPS_LOG_FORMAT,
-  JOBS_LOG_FORMAT,
-  RETRIES_LOG_FORMAT,
-} from '../../../machine/formats/log-format.ts'
+import { type OldRules, oldRulesOf } from '../../../legacy/replay-rules.ts'
 import { placeAfter } from '../../../machine/formats/schedule-keys.ts'
 import { limitReached, type Records, Refusal } from '../../../machine/records/contract.ts'
 import {
@@ -30,7 +26,7 @@ import type { SharedUsage } from './dead-letters.ts'
 import { Group } from './group.ts'
 import { keyingOf } from './keys.ts'
 import { CHANGED_PER_ENTRY_MAX, GROUPS_MAX, WAITING_BUNDLE_MAX } from './limits.ts'
-import { DEFAULTS, FORMAT_OF_LOSSES, type GroupNumber, type Point, type SetUp } from './ops.ts'
+import { DEFAULTS, type GroupNumber, type Point, type SetUp } from './ops.ts'
 import { Replays } from './replays.ts'
 import { hasTooManyDead, parkingRoomOf, type Room, roomOf } from './room.ts'
 
@@ -57,12 +53,8 @@ export class Groups {
     return this.#byName.values()
   }
 
-  get countsLosses(): boolean {
-    return this.records.format >= FORMAT_OF_LOSSES
-  }
-
-  get hasRetriesFormat(): boolean {
-    return this.records.format >= RETRIES_LOG_FORMAT
+  get old(): OldRules {
+    return oldRulesOf(this.records)
   }
 
   named(topic: string, name: string): Group | undefined {
@@ -120,8 +112,8 @@ export class Groups {
     if (this.#byName.size >= GROUPS_MAX)
       return limitReached('groupsMax', GROUPS_MAX, 'remove a group with DELETE /queue/groups')
     const begins = { start: start ?? ('first' as const), frontier: after }
-    const counts = this.countsLosses && base !== undefined && { base }
-    const defers = this.records.format >= JOBS_LOG_FORMAT && {
+    const counts = !this.old.uncountedLosses && base !== undefined && { base }
+    const defers = !this.old.noSchedule && {
       after,
       deferredBase,
       cursor: placeAfter(dueToMs),
@@ -138,7 +130,7 @@ export class Groups {
     group.ready.turns?.settle()
     group.parked.parts.save()
     const { record } = group
-    if (record.removed || this.records.format < FAIR_GROUPS_LOG_FORMAT) return
+    if (record.removed || this.old.noTurns) return
     const tookTurns = record.takesTurns ?? false
     const takesTurns = keyingOf(record) !== 'none' || (tookTurns && group.hasLeftovers)
     if (takesTurns === tookTurns) return
@@ -185,12 +177,12 @@ export class Groups {
   }
 
   roomOf(group: Group): Room {
-    return roomOf(group, this.usage, this.records.format)
+    return roomOf(group, this.usage, this.old)
   }
 
   /** For events that are not messages yet. A redrive needs only `roomOf`, so it can always free this. */
   roomForNew(group: Group): Room {
-    if (this.hasRetriesFormat && hasTooManyDead(group, this.usage)) return NO_ROOM
+    if (!this.old.heavyDeadLetters && hasTooManyDead(group, this.usage)) return NO_ROOM
     return this.roomOf(group)
   }
 
@@ -213,7 +205,7 @@ export class Groups {
     this.bundles.add(group, number, {
       ...bundle,
       state: 'back',
-      ...(this.hasRetriesFormat && { backAtMs }),
+      ...(!this.old.untimedRetries && { backAtMs }),
     })
   }
 

@@ -15,15 +15,13 @@ export const PARKED_MAX = 12_000_000
 export const PARKED_PER_GROUP_MIN = 10_000
 /** Few, because each take writes the whole record again. */
 export const PARKED_PER_RECORD_MAX = 256
-/** For all groups together, while the cluster has log format 1. */
-export const QUEUE_BYTES_MAX_1 = 16 * MIB
 /**
- * From log format 2 on. A group may take as much as is still free, so even a group that takes all it
+ * A group may take as much as is still free, so even a group that takes all it
  * can leaves half of the room to the others. If many groups are full, each still has its own room.
  */
 export const QUEUE_BYTES_MAX = 32 * MIB
 export const GROUP_BYTES_MIN = 64 * KIB
-/** From log format 9 on, and shared in the same way. Beyond it, dead messages lose their reasons. */
+/** Shared in the same way. Beyond it, dead messages lose their reasons. */
 export const REASONS_BYTES_MAX = 16 * MIB
 /** Of all groups together. Beyond it, those with many dead messages get no new ones. */
 export const DEAD_BYTES_MAX = 32 * MIB

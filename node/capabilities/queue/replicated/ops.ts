@@ -2,12 +2,6 @@
 // old commands, so never remove a field (see node/machine/README.md).
 
 import type { Rate, WorkOrder } from '../../../../client/contract/api/queue.ts'
-import {
-  FAIR_GROUPS_LOG_FORMAT,
-  FIRST_LOG_FORMAT,
-  JOBS_LOG_FORMAT,
-  RETRIES_LOG_FORMAT,
-} from '../../../machine/formats/log-format.ts'
 import type { SchedulePlace } from '../../../machine/formats/schedule-keys.ts'
 import type { Keying } from './keys.ts'
 
@@ -30,33 +24,6 @@ export type QueueOp =
   | Steer
 
 export type Steer = RetryNow | RunNow | Discard | Replay
-
-/** From this log format on, groups count forgotten messages, and mark suspects. */
-export const FORMAT_OF_LOSSES = 3
-
-export function formatOf(op: QueueOp): number {
-  switch (op.type) {
-    case 'drop':
-    case 'setBase':
-      return FORMAT_OF_LOSSES
-    case 'unmark':
-      return RETRIES_LOG_FORMAT
-    case 'setUp':
-      if ('fair' in op.settings) return FAIR_GROUPS_LOG_FORMAT
-      if (op.changesOrder || op.mustExist) return RETRIES_LOG_FORMAT
-      return 'paused' in op.settings || 'rate' in op.settings ? JOBS_LOG_FORMAT : FIRST_LOG_FORMAT
-    case 'nack':
-      return op.mode === 'later' ? JOBS_LOG_FORMAT : FIRST_LOG_FORMAT
-    case 'advance':
-    case 'retryNow':
-    case 'runNow':
-    case 'discard':
-    case 'replay':
-      return JOBS_LOG_FORMAT
-    default:
-      return FIRST_LOG_FORMAT
-  }
-}
 
 /** A `take` names none, but its node gives the worker its own events for the positions in the result. */
 export function namesPositions(op: QueueOp): boolean {

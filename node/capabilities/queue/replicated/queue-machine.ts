@@ -1,7 +1,8 @@
 // Decides which worker gets which message of the queue. A message is an event that a group of
 // workers must process. No two workers have the same message at the same time.
 
-import { JOBS_LOG_FORMAT, SPARED_JOBS_LOG_FORMAT } from '../../../machine/formats/log-format.ts'
+import { OLD_LEASE_EXPIRED } from '../../../legacy/replay-rules.ts'
+import { SPARED_JOBS_LOG_FORMAT } from '../../../machine/formats/log-format.ts'
 import {
   type Consumer,
   type Machine,
@@ -45,19 +46,12 @@ import {
   type Withdraw,
 } from './ops.ts'
 import { allowanceOf, windowAfter } from './rate.ts'
-import {
-  FORMAT_OF_ROOMS,
-  hasTooManyBegun,
-  hasTooManyDead,
-  keepsReasons,
-  parkingRoomOf,
-} from './room.ts'
+import { hasTooManyBegun, hasTooManyDead, keepsReasons, parkingRoomOf } from './room.ts'
 import { byDelay, deliveryOf, failedOnce, putOff, suspected } from './rows.ts'
 import { discard, redrive, replay, retryNow, runNow } from './steering.ts'
 import { stock } from './stock.ts'
 
 const LEASE_EXPIRED = 'the lease expired: its worker has crashed, hangs or cannot be reached'
-const LEASE_EXPIRED_BEFORE_FORMAT_9 = 'the time of its worker ran out'
 const REASON_NOT_KEPT = 'the reason was not kept, because there are too many dead messages'
 
 export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
@@ -80,18 +74,6 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
     return Array.from(this.groups, (group) =>
       this.#consumers.getOrInsertComputed(group, () => new GroupAsConsumer(group)),
     )
-  }
-
-  get countsLosses(): boolean {
-    return this.#groups.countsLosses
-  }
-
-  get hasSchedule(): boolean {
-    return this.#records.format >= JOBS_LOG_FORMAT
-  }
-
-  get hasRetriesFormat(): boolean {
-    return this.#groups.hasRetriesFormat
   }
 
   get isSparedByRules(): boolean {
@@ -345,7 +327,8 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
     if (group === undefined || refused.length > 0) return notHeld(refused)
     const rows = this.bundles.remove(group, held)
     if (mode === 'release') {
-      const time = this.hasRetriesFormat && op.nowMs !== undefined && { releasedAtMs: op.nowMs }
+      const isTimed = op.nowMs !== undefined && !this.#groups.old.untimedRetries
+      const time = isTimed && { releasedAtMs: op.nowMs }
       this.#addIfAny(group, { state: 'back', token, messages: rows, ...time })
       return { returned: rows.map(positionOf), dead: [] }
     }
@@ -366,9 +349,10 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
     const failed = rows.map(failedOnce)
     const { maxDeliveries } = group.record
     const left = failed.filter(([, failures]) => failures < maxDeliveries)
-    const messages = this.countsLosses ? left.map((row) => suspected(row, group.record)) : left
+    const { old } = this.#groups
+    const messages = old.uncountedLosses ? left : left.map((row) => suspected(row, group.record))
     const dead = failed.filter(([, failures]) => failures >= maxDeliveries)
-    const reason = this.hasRetriesFormat ? LEASE_EXPIRED : LEASE_EXPIRED_BEFORE_FORMAT_9
+    const reason = old.leaseExpiredReason ?? LEASE_EXPIRED
     if (messages.length > 0) {
       const bundle = { state: 'back', token, messages, reason, had: rows.length } as const
       this.#groups.addRetries(group, token, bundle)
@@ -377,16 +361,15 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
   }
 
   #bury(group: Group, token: number, rows: readonly Row[], reason: string): void {
-    if (this.#records.format < FORMAT_OF_ROOMS) {
+    const { old, usage } = this.#groups
+    if (old.sharedRoom)
       return this.#addIfAny(group, { state: 'dead', token, messages: rows, reason })
-    }
-    const { hasRetriesFormat, usage } = this.#groups
-    const kept = !hasRetriesFormat || keepsReasons(group, usage) ? reason : REASON_NOT_KEPT
+    const kept = old.heavyDeadLetters || keepsReasons(group, usage) ? reason : REASON_NOT_KEPT
     group.deadLetters.add(
       rows.map((row) => ({
         position: row[0],
         failures: row[1],
-        key: hasRetriesFormat ? undefined : keyOf(row),
+        key: old.heavyDeadLetters ? keyOf(row) : undefined,
         reason: kept,
         replay: tagOf(row)?.replay,
       })),
@@ -432,7 +415,7 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
 }
 
 export function isExpiry(reason: string | undefined): boolean {
-  return reason === LEASE_EXPIRED || reason === LEASE_EXPIRED_BEFORE_FORMAT_9
+  return reason === LEASE_EXPIRED || reason === OLD_LEASE_EXPIRED
 }
 
 function messagesIn({ messages }: Pick<BundleRecord, 'messages'>, group: Group): Message[] {

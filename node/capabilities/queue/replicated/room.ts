@@ -1,7 +1,7 @@
 // Says how many more messages a group may have. All groups share the memory of the queue, but no
 // group can take it all.
 
-import { RETRIES_LOG_FORMAT } from '../../../machine/formats/log-format.ts'
+import { type OldRules, SHARED_ROOM_BYTES } from '../../../legacy/replay-rules.ts'
 import type { SharedUsage } from './dead-letters.ts'
 import { bytesOf, type Group } from './group.ts'
 import {
@@ -10,29 +10,21 @@ import {
   PARKED_MAX,
   PARKED_PER_GROUP_MIN,
   QUEUE_BYTES_MAX,
-  QUEUE_BYTES_MAX_1,
   REASONS_BYTES_MAX,
   UNFINISHED_PER_GROUP_MAX,
 } from './limits.ts'
 import type { Match } from './ops.ts'
-
-/** From this log format on, groups have rooms of their own, and dead messages their own records. */
-export const FORMAT_OF_ROOMS = 2
 
 export interface Room {
   readonly count: number
   readonly bytes: number
 }
 
-export function roomOf(group: Group, all: SharedUsage, format: number): Room {
+export function roomOf(group: Group, all: SharedUsage, old: OldRules): Room {
   const { messages, counts, liveBytes, deadLetters, parked } = group
-  const bytes = format < RETRIES_LOG_FORMAT ? liveBytes + deadLetters.bytes : liveBytes
-  if (format < FORMAT_OF_ROOMS) {
-    return {
-      count: UNFINISHED_PER_GROUP_MAX - messages.size,
-      bytes: QUEUE_BYTES_MAX_1 - all.bytes,
-    }
-  }
+  const bytes = old.heavyDeadLetters ? liveBytes + deadLetters.bytes : liveBytes
+  if (old.sharedRoom)
+    return { count: UNFINISHED_PER_GROUP_MAX - messages.size, bytes: SHARED_ROOM_BYTES - all.bytes }
   return {
     count: UNFINISHED_PER_GROUP_MAX - messages.size + counts.dead + parked.heads,
     bytes: Math.max(GROUP_BYTES_MIN, QUEUE_BYTES_MAX - all.bytes) - bytes,

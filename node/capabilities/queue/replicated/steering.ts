@@ -40,7 +40,7 @@ export function redrive(groups: Groups, group: Group, op: Redrive): Redriven {
 function redriveLetters(groups: Groups, group: Group, op: Redrive, max: number): number {
   const { positions, matches } = op
   const newKeys =
-    groups.hasRetriesFormat &&
+    !groups.old.heavyDeadLetters &&
     matches &&
     new Map(matches.map(([at, key]) => [at, key ?? undefined]))
   const since = timeTag(groups, op)
@@ -110,7 +110,7 @@ export function discard(groups: Groups, group: Group, { matches }: Discard): End
   group.parked.remove(parked)
   groups.bundles.remove(group, messages)
   group.deadLetters.remove(dead)
-  if (groups.hasRetriesFormat)
+  if (!groups.old.unmarkedDiscards)
     for (const [position] of ended) group.marks.setDiscarded(position, true)
   return { acked: ended.map(positionOf) }
 }
@@ -128,7 +128,7 @@ export function replay(groups: Groups, group: Group, op: Replay): number | Refus
   if (fresh.length === 0) return 0
   const replay = { ...asked, since: groups.records.nextNumber() }
   groups.replays.add(group.number, replay.name, fresh.map(positionOf))
-  if (groups.hasRetriesFormat)
+  if (!groups.old.unmarkedDiscards)
     for (const [position] of fresh) group.marks.setDiscarded(position, false)
   const tag = { replay, ...timeTag(groups, op) }
   const rows = fresh.map(([position, key]) =>
@@ -148,8 +148,8 @@ export function isAhead(match: Match, group: Group): boolean {
   )
 }
 
-function timeTag({ hasRetriesFormat }: Groups, { nowMs }: Timed): Tag | undefined {
-  return hasRetriesFormat && nowMs !== undefined ? { sinceMs: nowMs } : undefined
+function timeTag({ old }: Groups, { nowMs }: Timed): Tag | undefined {
+  return !old.untimedRetries && nowMs !== undefined ? { sinceMs: nowMs } : undefined
 }
 
 function mark(groups: Groups, group: Group, matches: readonly Match[]): Refusal | null {

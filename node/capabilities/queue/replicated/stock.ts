@@ -2,7 +2,6 @@
 //
 // Each node reads ahead by itself, so an op may begin behind the cursors, or after events that are missing.
 
-import { JOBS_LOG_FORMAT } from '../../../machine/formats/log-format.ts'
 import { comparePlaces, laterPlace } from '../../../machine/formats/schedule-keys.ts'
 import { type Row, rowOf } from './bundle.ts'
 import type { Group } from './group.ts'
@@ -45,8 +44,8 @@ export function stock(groups: Groups, group: Group, op: Stock): void {
   const lacksStart = (group.record.after ?? group.record.startedBy) === undefined
   groups.change(group, {
     frontier,
-    ...(lacksStart && groups.records.format >= JOBS_LOG_FORMAT && { startedBy: group.frontier }),
-    ...(groups.countsLosses && { stocked }),
+    ...(lacksStart && !groups.old.noSchedule && { startedBy: group.frontier }),
+    ...(!groups.old.uncountedLosses && { stocked }),
     ...(hasCursorMoved && { cursor, released }),
   })
   groups.addWaiting(group, rows)

@@ -36,15 +36,11 @@ export async function setUpGroup(
         'behind',
         'this node took too long, and has changed nothing; try another node',
       )
-    // During an upgrade, only a real change has to wait.
-    const mayDiffer =
-      service.machine.hasRetriesFormat || (known && known.record.order !== op.settings.order)
-    const changesOrder = how.change_order && op.settings.order !== undefined && mayDiffer
+    const changesOrder = how.change_order && op.settings.order !== undefined
     return service.setUp(changesOrder ? { ...op, changesOrder } : op, guard)
   }
   if (hasExisted) {
     // Without `mustExist`, the op creates the group again if its removal is committed first.
-    if (!service.machine.hasRetriesFormat) return propose(await counted(api, asked))
     try {
       return await propose({ ...asked, mustExist: true })
     } catch (error) {

@@ -3,14 +3,12 @@
 import { expect, test } from 'vitest'
 import { Quarantine } from '../../../../client/sdk/base/quarantine.ts'
 import type { Transport } from '../../../../client/sdk/platform/transport.ts'
-import { reachNewestFormat } from '../../../node/harness.ts'
 import { deadOf, groupOf, openScene, publish, type Scene, until } from './work-scene.ts'
 
 const POISON = 'o4'
 
 async function open(): Promise<Scene> {
   const scene = await openScene()
-  await reachNewestFormat(scene.node)
   scene.world.clock.advance(scene.node.clock.monotonicMs())
   return scene
 }

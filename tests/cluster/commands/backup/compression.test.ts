@@ -1,8 +1,8 @@
-// A backup is compressed only if the command asks for that, and no rollback could need it plain.
+// A backup is compressed only if the command asks for that.
 
 import { statSync } from 'node:fs'
 import path from 'node:path'
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { catalogOf } from '../../../../cluster/commands/backup/folder.ts'
 import { restored } from '../../../node/data-dir/restore/tools.ts'
 import { backup, newFolder, publish, servedNode, shown, through } from './tools.ts'
@@ -18,12 +18,9 @@ test('a folder goes on from plain to compressed files and back, and names its ne
     return [label!.version, size < 1_000 ? 'compressed' : 'plain']
   }
 
-  const facts = { ...node.backend.process(), log_format: 5 }
-  const upgrading = vi.spyOn(node.backend, 'process').mockReturnValue(facts)
-  expect(await next(node)).toEqual([2, 'plain'])
-  upgrading.mockRestore()
-  expect(await next(node)).toEqual([3, 'compressed'])
   const withoutHeader = await through(node, {})
+  expect(await next(withoutHeader)).toEqual([2, 'plain'])
+  expect(await next(node)).toEqual([3, 'compressed'])
   expect(await next(withoutHeader)).toEqual([3, 'plain'])
 
   expect(await shown(await restored(folder))).toHaveLength(3)

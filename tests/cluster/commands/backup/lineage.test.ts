@@ -38,18 +38,6 @@ test.each([0, 2])('a folder at position %i refuses every other cluster', async (
   expect(filesIn(folder)).toEqual(files)
 })
 
-test('a cluster with log format 2 has no id, and is known by its checksum', async () => {
-  const options = { logFormatMax: 2 }
-  const [node, other, folder] = [await servedNode(options), await servedNode(options), newFolder()]
-  await publish(node, 'a', 2)
-  await publish(other, 'a', 4)
-  await backup(node, folder)
-  await publish(node, 'a')
-
-  await expect(backup(other, folder)).rejects.toThrow(REFUSAL)
-  expect(await backup(node, folder)).toMatchObject({ newEvents: 1 })
-})
-
 test.each([0, 2])('a folder of format 1 at position %i goes on, and gets the id', async (count) => {
   const [node, other, folder] = [await servedNode(), await servedNode(), newFolder()]
   mkdirSync(folder)

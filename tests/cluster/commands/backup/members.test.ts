@@ -56,8 +56,7 @@ test('a folder goes on when no node of its first backup is left, and a restore k
 })
 
 test('a node that has not joined yet makes no empty backup', async () => {
-  const [node] = await startNodes(1)
-  node!.sequencer.loseLeader()
+  const [node] = await startNodes(1, { onFirstCatchUp() {} })
   const folder = newFolder()
 
   const saving = backup(await served(node!), folder, { consistency: 'local' })

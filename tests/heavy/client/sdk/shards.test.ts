@@ -7,14 +7,13 @@ import type { HttpAnswer, HttpRequest } from '../../../../client/sdk/platform/tr
 import { Sekali } from '../../../../client/sekali.ts'
 import { createApiServer } from '../../../../node/front/http/server.ts'
 import { World } from '../../../client/sdk/world.ts'
-import { reachNewestFormat, startNode, type TestNode } from '../../../node/harness.ts'
+import { startNode, type TestNode } from '../../../node/harness.ts'
 
 async function startShards(places: Record<string, number> = {}) {
   const nodes: TestNode[] = []
   const urls: string[] = []
   for (const number of [0, 1, 2]) {
     const node = await startNode({ shard: { number, of: 3, places } })
-    await reachNewestFormat(node)
     const server = createApiServer(node.api, node.app, 100)
     const port = await server.listen('127.0.0.1', 0)
     onTestFinished(() => server.close(0))

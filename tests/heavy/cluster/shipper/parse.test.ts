@@ -11,7 +11,6 @@ import { RECORD_LINES_MAX } from '../../../../cluster/shipper/lines/records.ts'
 import { start } from '../../../client/sdk/cluster.ts'
 import { idle, refusing, ship } from '../../../cluster/shipper/shipper.ts'
 import { forget } from '../../../node/capabilities/retention/tools.ts'
-import { reachNewestFormat } from '../../../node/harness.ts'
 import fc from '../../../properties.ts'
 
 let directory: string
@@ -226,7 +225,6 @@ describe('the rest of a record', () => {
 
   test('stays forgotten with its event, unless it was written since', async () => {
     const { node, publish, events, lines } = await world()
-    await reachNewestFormat(node)
     write(head('a'), '\tsecret')
     await publish()
     await forget(node, {

@@ -7,7 +7,7 @@ import fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { FRAME } from '../../../../client/contract/files/backup.ts'
-import { writeOldData } from '../../../node/data-dir/first-release/old-data.ts'
+import { writeOldData } from '../../../node/legacy/first-release/old-data.ts'
 import { ARCHIVES, expectedOf, unpack } from '../../../released/releases.ts'
 import { EVENTS, EVENTS_OF_BACKUP, FOREIGN } from './states.ts'
 

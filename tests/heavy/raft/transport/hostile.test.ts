@@ -77,7 +77,7 @@ const self = (life = 33): Self => ({
   life,
   secret: SECRET,
   about: '',
-  formats: { min: 1, max: 1 },
+  formats: { min: 1, max: 2, served: 2 },
 })
 
 const notesOf = (type: string): string[] =>

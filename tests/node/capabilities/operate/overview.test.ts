@@ -166,7 +166,7 @@ describe('digests', () => {
     await n1.publish(event('2'))
     await n2.replica.settle()
 
-    expect((await rowOf(n2, 'n1')).digest_check).toMatchObject({ verdict: 'equal', index: 1 })
+    expect((await rowOf(n2, 'n1')).digest_check).toMatchObject({ verdict: 'equal', index: 3 })
     expect(n2.warnings).toEqual([])
   })
 
@@ -175,7 +175,7 @@ describe('digests', () => {
     await n1.publish(event('1'))
     await n2.replica.settle()
     report(n1, n2)
-    expect((await rowOf(n2, 'n1')).digest_check).toEqual({ verdict: 'equal', index: 1, age_ms: 0 })
+    expect((await rowOf(n2, 'n1')).digest_check).toEqual({ verdict: 'equal', index: 3, age_ms: 0 })
 
     n2.replica.pauseApply()
     await n1.publish(event('2'))
@@ -184,8 +184,7 @@ describe('digests', () => {
     n2.replica.resumeApply()
     await n2.replica.settle()
 
-    expect(waiting.digest_check).toEqual({ verdict: 'equal', index: 1, age_ms: REPORT_EVERY_MS })
-    // Entry 2 has raised the log format, and entry 3 has given the cluster its identity.
+    expect(waiting.digest_check).toEqual({ verdict: 'equal', index: 3, age_ms: REPORT_EVERY_MS })
     expect((await rowOf(n2, 'n1')).digest_check).toEqual({ verdict: 'equal', index: 4, age_ms: 0 })
   })
 

@@ -3,13 +3,12 @@
 import { beforeEach, expect, test, vi } from 'vitest'
 import { BACKLOG_READ_MAX } from '../../../../node/capabilities/queue/replicated/limits.ts'
 import { QueueMachine } from '../../../../node/capabilities/queue/replicated/queue-machine.ts'
-import { reachNewestFormat, startNode, type TestNode } from '../../harness.ts'
+import { startNode, startOnOldLog, type TestNode } from '../../harness.ts'
 
 let node: TestNode
 
 beforeEach(async () => {
   node = await startNode()
-  await reachNewestFormat(node)
 })
 
 async function send(path: string, body: object, method = 'POST') {
@@ -118,11 +117,12 @@ test('waiting, delayed and dead messages leave the records by themselves; a held
 })
 
 test('a group from before log format 3 counts from the upgrade on', async () => {
-  node = await startNode()
+  node = await startOnOldLog([
+    { type: 'setUp', topic: 'jobs', group: 'default', after: 0, settings: {} },
+  ])
   await publish('jobs', 'done', 'waits')
-  await send('/queue/ack', { topic: 'jobs', token: (await consume('jobs')).token })
   expect(records()).not.toContain('base')
-  await reachNewestFormat(node)
+  await send('/queue/ack', { topic: 'jobs', token: (await consume('jobs')).token })
   await publish('jobs', 'new')
   await until(() => records().includes('base'))
 

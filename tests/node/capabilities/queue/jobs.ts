@@ -1,11 +1,10 @@
 // The queue of a test node, for the topic `jobs`.
 
 import { expect } from 'vitest'
-import { reachNewestFormat, startNode, type TestNode } from '../../harness.ts'
+import { startNode, type TestNode } from '../../harness.ts'
 
 export async function startJobs(options = {}) {
   const node = await startNode(options)
-  await reachNewestFormat(node)
   return jobsOf(node)
 }
 

@@ -3,7 +3,7 @@
 import { beforeEach, expect, test } from 'vitest'
 import { readClients } from '../../../../client/contract/files/clients-file.ts'
 import { hashToken } from '../../../../node/front/access/access.ts'
-import { reachNewestFormat, startNode } from '../../harness.ts'
+import { startOnOldLog } from '../../harness.ts'
 import { jobsOf, oneInEachState, startJobs } from './jobs.ts'
 
 let jobs: ReturnType<typeof jobsOf>
@@ -83,10 +83,16 @@ test.each([1, 2, 3, 100])(
 )
 
 test('a group from before the log format is unsure only about the events from that time', async () => {
-  jobs = jobsOf(await startNode())
+  const setUp = {
+    type: 'setUp',
+    topic: 'jobs',
+    group: 'default',
+    start: 'now',
+    after: 1,
+    settings: {},
+  }
+  jobs = jobsOf(await startOnOldLog([setUp]))
   await jobs.publish({ old: {} })
-  await jobs.setUp({ start: 'now' })
-  await reachNewestFormat(jobs.node)
   await jobs.publish({ new: {} })
   await jobs.work()
 

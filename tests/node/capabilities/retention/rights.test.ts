@@ -218,14 +218,13 @@ describe('rules within the right', () => {
     expect((await put('leads.2')).status).toBe(200)
   })
 
-  test.each([
-    [10, 'PUT /retention', { rules: [] }],
-    [2, 'POST /retention/change', rule('customers.**')],
-  ])('under log format %d, %s waits for the upgrade', async (logFormatMax, route, body) => {
-    const { admin, accounts, rules } = await start({ logFormatMax })
+  test('under log format 10, a list of rules waits for the upgrade', async () => {
+    const { admin, accounts, rules } = await start({ logFormatMax: 10 })
     await admin('PUT /retention', { rules: [rule('payments')] })
 
-    expect((await accounts(route, body)).body).toMatchObject({ code: 'upgrading' })
+    expect((await accounts('PUT /retention', { rules: [] })).body).toMatchObject({
+      code: 'upgrading',
+    })
 
     expect(await rules()).toEqual(['payments 3600'])
   })

@@ -159,8 +159,6 @@ test('an older backup can be chosen, and the right positions are named', async (
 
 test('what was forgotten later does not come back with an older backup', async () => {
   const { node, folder, headers } = await savedNode()
-  node.clock.advance(100)
-  await turnsUntil(() => node.backend.process().log_format >= 2)
   const forget = async (body: object) => {
     const init = { method: 'POST', headers, body: JSON.stringify(body) }
     expect((await node.request('/forget', init)).status).toBe(200)

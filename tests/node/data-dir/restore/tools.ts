@@ -60,11 +60,9 @@ export async function started({ dataDir, logOptions }: RestoreOptions): Promise<
   expect(base).toEqual({ index: checkpoint!.index, term: checkpoint!.term })
   expect(hardState.term).toBeGreaterThanOrEqual(base.term)
   const directory = path.join(dataDir, 'state')
-  const node = await startNode({ directory, log: { checkpoint, entries: [] } })
-  // The next entry follows the backup.
-  node.sequencer.entries.length = base.index
-  node.sequencer.resume()
-  return node
+  // The next entry follows the backup, and the new history gets another name than the first one.
+  const entries = new Array(base.index)
+  return startNode({ directory, log: { checkpoint, entries }, random: 0.5 })
 }
 
 /** Also lets the scrubber confirm that the records explain all missing content. */

@@ -6,7 +6,7 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { readClients } from '../../../../client/contract/files/clients-file.ts'
 import { corsHeaders } from '../../../../node/front/http/foreign-pages.ts'
 import { createApiServer } from '../../../../node/front/http/server.ts'
-import { reachIdentity, startNode } from '../../harness.ts'
+import { startNode } from '../../harness.ts'
 
 const PAGE = 'https://shop.example'
 const ALLOW = 'access-control-allow-origin'
@@ -118,7 +118,6 @@ test.each([
   ['OPTIONS', '/subscribe', 204],
 ])('%s %s says so in every answer', async (method, path, status) => {
   const node = await startNode({ corsOrigins: [PAGE] })
-  await reachIdentity(node)
   const server = createApiServer(node.api, node.app, 10)
   const port = await server.listen('127.0.0.1', 0)
   onTestFinished(() => server.close(0))

@@ -6,7 +6,7 @@ import { MEMBER_NEWS_MS, parseMemberList } from '../../../../client/contract/api
 import { readClients } from '../../../../client/contract/files/clients-file.ts'
 import { hashToken } from '../../../../node/front/access/access.ts'
 import { createApiServer } from '../../../../node/front/http/server.ts'
-import { reachIdentity, startNode, type TestNode } from '../../harness.ts'
+import { startNode, type TestNode } from '../../harness.ts'
 import { LOOPBACK, Wire } from './wire.ts'
 
 const NEWS = 'n1=http://n1.test:8001/ n2=http://n2.test:8001/'
@@ -61,7 +61,6 @@ test('without a token, nobody learns the members', async () => {
 
 test('an open stream and a repeated publish get the news, too', async () => {
   const node = await startNode()
-  await reachIdentity(node)
   const server = createApiServer(node.api, node.app, 100)
   const port = await server.listen(LOOPBACK, 0)
   onTestFinished(() => server.close(0))

@@ -3,16 +3,9 @@
 import { describe, expect, test } from 'vitest'
 import { FENCED_WRITES } from '../../../../client/contract/api/preconditions.ts'
 import { SESSIONS_MAX } from '../../../../node/machine/records/sessions.ts'
-import {
-  reachNewestFormat,
-  startNode,
-  startNodes,
-  type TestNode,
-  turnsUntil,
-} from '../../harness.ts'
+import { startNode, startNodes, type TestNode, turnsUntil } from '../../harness.ts'
 
 async function identified(node: TestNode): Promise<string> {
-  await reachNewestFormat(node)
   await turnsUntil(() => node.backend.standing().identity !== null)
   return node.backend.standing().identity!
 }
@@ -32,14 +25,11 @@ const fence = (node: TestNode, session: string) =>
 const ORDER = { topic: 'orders', event_id: 'o-1' }
 
 describe('the identity of a cluster', () => {
-  test('is in every response, also in a refusal, once no rollback is possible', async () => {
-    const older = await startNode({ logFormatMax: 9 })
+  test('is in every response, also in a refusal', async () => {
     const node = await startNode()
-    older.clock.advance(1_000)
     const identity = await identified(node)
 
     expect((await node.request('/nowhere')).headers.get('sekali-identity')).toBe(identity)
-    expect((await older.request('/stats')).headers.has('sekali-identity')).toBe(false)
   })
 
   test('is checked before anything is stored, and a refusal closes the connection', async () => {
@@ -65,8 +55,9 @@ describe('the identity of a cluster', () => {
   })
 
   test('a node that has not applied it yet catches up, and calls no client a stranger', async () => {
-    const [n1, n2] = (await startNodes(3)) as [TestNode, TestNode]
+    const [n1, n2] = await startNodes(3, { onFirstCatchUp() {} })
     n2.replica.pauseApply()
+    n1.sequencer.heal()
     const identity = await identified(n1)
 
     const replies = [`/stats?if_identity=${identity}`, `/events?after=1&history=${identity}`].map(
@@ -200,13 +191,5 @@ describe('a session', () => {
     expect(records.count).toBe(1)
     expect((await fence(node, `${sessions[0]}.0.0`)).body.field).toBe('session')
     expect((await fence(node, 'b.1.0')).status).toBe(200)
-  })
-
-  test('has no effect while older releases must be able to read the log', async () => {
-    const node = await startNode({ logFormatMax: 9 })
-
-    expect((await fence(node, 'a.0.1')).status).toBe(200)
-    expect((await fence(node, 'a.0.0')).status).toBe(200)
-    expect(node.machine.records.store.of('sessions').count).toBe(0)
   })
 })

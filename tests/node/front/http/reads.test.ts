@@ -132,8 +132,8 @@ describe('GET /stats and /digest', () => {
       conflicts: 1,
       topics: ['a', 'b'],
       topics_total: 2,
-      applied_index: 2,
-      commit_index: 2,
+      applied_index: 4,
+      commit_index: 4,
       last_position: 2,
       node: { requests: 3, rejected: 1, forwarded: 0, pending: 0, standing: 'member' },
     })
@@ -147,24 +147,23 @@ describe('GET /stats and /digest', () => {
     await n1.replica.settle()
 
     const digests = []
-    for (const path of ['/digest?index=1', '/digest?index=2', '/digest']) {
+    for (const path of ['/digest?index=3', '/digest?index=4', '/digest']) {
       const here = (await n1.request(path)).body
       expect((await n2.request(path)).body).toEqual(here)
       expect(digestAnswerSchema.safeParse(here).success).toBe(true)
       digests.push(here)
     }
 
-    expect(digests.map(({ index }) => index)).toEqual([1, 2, 2])
+    expect(digests.map(({ index }) => index)).toEqual([3, 4, 4])
     expect(digests[0].digest).not.toBe(digests[1].digest)
     expect(digests[2].digest).toBe(digests[1].digest)
   })
 
   test('a digest not applied yet is waited for, briefly', async () => {
-    // With its first log format, a node writes no entry of its own as time passes.
-    const node = await startNode({ logFormatMax: 1 })
-    const early = node.request('/digest?index=1')
+    const node = await startNode()
+    const early = node.request('/digest?index=3')
     await node.publish(event('a', '1'))
-    expect((await early).body).toMatchObject({ index: 1 })
+    expect((await early).body).toMatchObject({ index: 3 })
 
     const never = node.request('/digest?index=99')
     await turnsUntil(() => node.backend.waiting === 1)
@@ -173,7 +172,7 @@ describe('GET /stats and /digest', () => {
       status: 409,
       code: 'position_ahead',
       field: 'index',
-      detail: 'index is 99, but this cluster has only come to 1',
+      detail: 'index is 99, but this cluster has only come to 3',
     })
   })
 
@@ -182,7 +181,7 @@ describe('GET /stats and /digest', () => {
     n2.replica.pauseApply()
     await n1.publish(event('a', '1'))
 
-    const late = n2.request('/digest?index=1')
+    const late = n2.request('/digest?index=3')
     for (let waits = 0; waits < 2; waits += 1) {
       await turnsUntil(() => n2.backend.waiting === 1)
       n2.clock.advance(2_000)
@@ -326,7 +325,7 @@ describe('the cluster and the probes', () => {
     behind: async (node: TestNode) => {
       node.replica.pauseApply()
       void node.publish(event('a', '1'))
-      await turnsUntil(() => node.sequencer.committed === 1)
+      await turnsUntil(() => node.sequencer.committed === 3)
     },
     stopping: (node: TestNode) => node.backend.stopTaking(),
   }
@@ -371,7 +370,7 @@ describe('the cluster and the probes', () => {
   test('a follower is behind while its leader has committed more than its log holds', async () => {
     const [, n2] = (await startNodes(2)) as [TestNode, TestNode]
 
-    n2.replica.leaderCommit = 1
+    n2.replica.leaderCommit = n2.sequencer.committed + 1
 
     expect(n2.backend.unready()).toEqual(['behind'])
   })
@@ -389,7 +388,7 @@ describe('the cluster and the probes', () => {
     const node = await startNode()
     node.sequencer.stall()
     const published = node.publish(event('a', '1'))
-    await turnsUntil(() => node.sequencer.entries.length === 1)
+    await turnsUntil(() => node.sequencer.entries.length === 3)
 
     for (let ms = 0; ms <= READY_GRACE_MS; ms += 1_000) node.clock.advance(1_000)
     expect(node.backend.unready()).toEqual(['no_leader'])

@@ -219,13 +219,14 @@ describe('bodies', () => {
     }
     const { node, port } = await listen({}, times)
     const wire = new Wire(port)
+    const entries = [...node.sequencer.entries]
 
     wire.send(post('Content-Length: 1000'))
     await wire.untilClosed()
 
     expect(wire.received).toMatch(/^HTTP\/1\.1 408 /)
     expect(wire.received).toContain('"code":"request_timeout"')
-    expect(node.sequencer.entries).toEqual([])
+    expect(node.sequencer.entries).toEqual(entries)
     await turnsUntil(() => node.admission.rejected === 1)
     expect(node.faults).toEqual([])
   })

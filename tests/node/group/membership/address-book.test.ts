@@ -5,7 +5,7 @@ import { MembersMachine, type MembersOp } from '../../../../node/capabilities/me
 import type { Wish } from '../../../../node/capabilities/members/members-machine.ts'
 import { AddressBook } from '../../../../node/group/membership/address-book.ts'
 import { Roll } from '../../../../node/group/membership/roll.ts'
-import { reachNewestFormat, startNodes, turnsUntil } from '../../harness.ts'
+import { startNodes, turnsUntil } from '../../harness.ts'
 
 /** n1 leads; the record of n2 says `old`. */
 function book(wish: Wish | null, isReady = true) {
@@ -48,7 +48,6 @@ test.each([
 
 test('a leader that has moved records its own URL', async () => {
   const node = (await startNodes(1))[0]!
-  await reachNewestFormat(node)
   const recorded = () => node.backend.machine(MembersMachine).all.get('n1')?.peerUrl
   const op = { type: 'add', node: 'n1', peerUrl: 'http://old:9001', known: {} }
   await node.backend.request([['members', op]], 1e9)

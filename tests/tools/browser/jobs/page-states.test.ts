@@ -3,7 +3,7 @@
 import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { readClients } from '../../../../client/contract/files/clients-file.ts'
 import { hashToken } from '../../../../node/front/access/access.ts'
-import { reachNewestFormat, startNode, type TestNode } from '../../../node/harness.ts'
+import { startNode, type TestNode } from '../../../node/harness.ts'
 import { launchBrowser, openTab } from '../browser.ts'
 import { checkLooks } from '../looks.ts'
 
@@ -24,7 +24,6 @@ async function call(node: TestNode, method: string, route: string, content = {})
 
 async function nodeWith(ids: string[], fields = {}) {
   const node = await startNode()
-  await reachNewestFormat(node)
   await call(node, 'PUT', 'groups', { max_deliveries: 1 })
   await node.publish(ids.map((event_id) => ({ topic: 'jobs', event_id, ...fields })))
   return node

@@ -4,7 +4,7 @@
 import { Sekali } from '../../../../../client/index.ts'
 import { throughApp } from '../../../../client/sdk/work/work-scene.ts'
 import { World, withoutPreconditions } from '../../../../client/sdk/world.ts'
-import { reachNewestFormat, startNode } from '../../../../node/harness.ts'
+import { startNode } from '../../../../node/harness.ts'
 
 export async function openJobs({ shards = 1, ...ofNode } = {}) {
   const world = new World()
@@ -14,7 +14,6 @@ export async function openJobs({ shards = 1, ...ofNode } = {}) {
       ...ofNode,
       ...(shards > 1 && { shard: { number, of: shards, places: {} } }),
     })
-    if (!('logFormatMax' in ofNode)) await reachNewestFormat(node)
     world.clock.onAdvance(() =>
       node.clock.advance(Math.max(0, world.nowMs - node.clock.monotonicMs())),
     )

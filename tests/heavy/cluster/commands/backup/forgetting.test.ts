@@ -164,18 +164,6 @@ test('a restored cluster has the rules, but not the votes of the old nodes', asy
   expect(await shown(copy)).toEqual(['2 orders', '3 orders'])
 })
 
-test('a restore does not raise the log format beyond LOG_FORMAT_MAX', async () => {
-  const [node, folder] = [await servedNode({ logFormatMax: 2 }), newFolder()]
-  await publish(node, 'orders')
-  await post(node, '/retention/change', { topic: 'orders', max_age_sec: 60 })
-  await backup(node, folder)
-
-  await expect(restored(folder, { to: 1, forgotten: true, logFormatMax: 2 })).rejects.toThrow(
-    'LOG_FORMAT_MAX=2: RESTORE_FORGOTTEN pauses the rules of this backup, which needs log format 3',
-  )
-  expect(await rulesOf(await restored(folder, { logFormatMax: 2 }))).toHaveLength(1)
-})
-
 test('a restore that undoes a mistake pauses the rules, until each is changed', async () => {
   const [node, folder] = [await servedNode(), newFolder()]
   await publish(node, 'orders')

@@ -8,12 +8,7 @@ import { readClients } from '../../../../../client/contract/files/clients-file.t
 import { readHooks } from '../../../../../client/contract/files/hooks-file.ts'
 import { SekaliError } from '../../../../../client/errors.ts'
 import { forget } from '../../../../node/capabilities/retention/tools.ts'
-import {
-  type NodeOptions,
-  reachNewestFormat,
-  startNode,
-  turnsUntil,
-} from '../../../../node/harness.ts'
+import { type NodeOptions, startNode, turnsUntil } from '../../../../node/harness.ts'
 
 type Body = string | Buffer
 type Headers = Record<string, string>
@@ -266,7 +261,6 @@ describe('the event', () => {
     const { node, deliver, events } = await start()
     const id = { 'x-github-delivery': 'x'.repeat(255) }
     await deliver('github', '{"a":1}', id)
-    await reachNewestFormat(node)
     await forget(node, { topic: 'hooks.**' })
 
     await Promise.all([1, 2, 3, 2].map((a) => deliver('github', `{"a":${a}}`, id)))

@@ -12,7 +12,6 @@ import { REPORT_EVERY_MS } from '../../../../../node/peers/gossip.ts'
 import {
   PUBLISH_DEADLINE_MS,
   type Reply,
-  reachNewestFormat,
   startNodes,
   type TestNode,
   turnsUntil,
@@ -20,7 +19,6 @@ import {
 
 async function start(count = 3): Promise<[TestNode, TestNode, TestNode]> {
   const nodes = await startNodes(count)
-  await reachNewestFormat(nodes[0]!)
   for (const { replica } of nodes) await replica.settle()
   return nodes as [TestNode, TestNode, TestNode]
 }
@@ -120,7 +118,6 @@ describe('adding', () => {
     [zero, { ...zero, places: { a: 1, b: 1 } }, 'SHARD_PLACES', 'other SHARD_PLACES'],
   ])('a cluster of %j refuses a node of %j', async (shard, its, field, cause) => {
     const node = (await startNodes(1, { ...(shard && { shard }) }))[0]!
-    await reachNewestFormat(node)
     connect(node, 'n2', shardMark(its))
 
     expect(await refusal(node, () => add(node, 'n2'))).toMatchObject({
@@ -294,14 +291,6 @@ describe.each([add, remove])('%o', (call) => {
 
     expect(node.audits).toEqual([{ audit, client: 'ops', outcome: 'done', member }])
     expect(other.audits).toEqual([])
-  })
-
-  test('waits for the upgrade', async () => {
-    const [node] = await startNodes(3, { logFormatMax: 3 })
-
-    const problem = await refusal(node!, () => call(node!, call === add ? 'n4' : 'n3'))
-
-    expect(problem).toMatchObject({ status: 503, code: 'upgrading' })
   })
 
   test('needs a leader', async () => {

@@ -6,12 +6,7 @@ import type { MembersOp } from '../../../../../node/capabilities/members/index.t
 import { Buckets } from '../../../../../node/front/metrics/buckets.ts'
 import { counter, gauge, histogram } from '../../../../../node/front/metrics/family.ts'
 import { metricsText } from '../../../../../node/front/metrics/text.ts'
-import {
-  reachNewestFormat,
-  startNode,
-  startNodes,
-  type TestNode,
-} from '../../../../node/harness.ts'
+import { startNode, startNodes, type TestNode } from '../../../../node/harness.ts'
 
 const TEXT = 'text/plain; version=0.0.4; charset=utf-8'
 const OPEN_METRICS = 'application/openmetrics-text; version=1.0.0; charset=utf-8'
@@ -376,7 +371,6 @@ describe('labels', () => {
 test('the metrics follow the members: a silent learner is no loss, and the series of a removed node end', async () => {
   const nodes = await startNodes(4)
   const leader = nodes[0]!
-  await reachNewestFormat(leader)
   const known = leader.backend.roll.peerUrls()
   const wish = (op: MembersOp) =>
     leader.backend.request([['members', op]], Number.POSITIVE_INFINITY)

@@ -2,7 +2,7 @@
 
 import { beforeEach, describe, expect, test, vi } from 'vitest'
 import { jobsOf, startJobs } from '../../../../node/capabilities/queue/jobs.ts'
-import { reachNewestFormat, startNode, startNodes } from '../../../../node/harness.ts'
+import { startNodes } from '../../../../node/harness.ts'
 
 let jobs: ReturnType<typeof jobsOf>
 
@@ -89,18 +89,6 @@ test.each([
   const refused = { status: 422, body: { field } }
   expect(await jobs.node.publish({ topic: 'jobs', event_id: 'a', ...time })).toMatchObject(refused)
   expect(await jobs.queue('publish', { id: 'a', payload: {}, ...time })).toMatchObject(refused)
-})
-
-test('before the log format, a time is refused and not dropped', async () => {
-  const old = jobsOf(await startNode({ logFormatMax: 7 }))
-  let reply: unknown
-  old.queue('publish', { payload: {}, delay_sec: 1 }).then((got) => {
-    reply = got
-  })
-
-  await old.until(() => reply !== undefined)
-
-  expect(reply).toMatchObject({ body: { code: 'upgrading' } })
 })
 
 test('a scheduled message does not hold up its ordering key, and then joins the end of its line', async () => {
@@ -244,7 +232,6 @@ test('an ack does not take a scheduled message below the frontier for done', asy
 
 test('a clock that is an hour ahead neither runs a message early nor lengthens a delay', async () => {
   const [leader] = await startNodes(3)
-  await reachNewestFormat(leader)
   const ahead = jobsOf(leader)
   for (const peer of ['n2', 'n3'])
     leader.backend.quorumClock.heard(peer, leader.clock.wallMs() - 3_600_000)
@@ -262,7 +249,6 @@ test('a clock that is an hour ahead neither runs a message early nor lengthens a
 
 test('nor does a delay count from it while the third clock is unknown', async () => {
   const [node] = await startNodes(3)
-  await reachNewestFormat(node)
   const torn = jobsOf(node)
   node.backend.quorumClock.heard('n2', node.clock.wallMs() + 3_600_000)
   await torn.publish({ timed: { run_at: torn.inSeconds(60) } })

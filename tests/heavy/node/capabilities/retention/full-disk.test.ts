@@ -1,6 +1,6 @@
 // A node whose disk is too full for log entries learns what is forgotten from the leader's reports.
 
-import { beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { EVENT_STREAM } from '../../../../../node/capabilities/events/follow/stream-text.ts'
 import {
   changeRule,
@@ -190,33 +190,6 @@ test('it shows no events while a watermark is too large for a report', async () 
 
   expect(await idsIn(leader)).toEqual([])
   expect((await full.request('/events')).body).toMatchObject(BEHIND)
-})
-
-describe('in log format 2', () => {
-  beforeEach(() => start({ logFormatMax: 2 }))
-
-  test('it shows no events until it has an erasure by id, and later events do not stop it', async () => {
-    await forget(leader, { ids: [{ topic: 'logs', event_id: 'old' }] })
-    await exchangeReports()
-    expect((await full.request('/events/logs/old')).body).toMatchObject(BEHIND)
-
-    full.replica.resumeApply()
-    await full.replica.settle()
-    full.replica.pauseApply()
-    await publish(leader, 'logs', 'later')
-    await exchangeReports()
-    expect(await idsIn(full)).toEqual(['order', 'missed'])
-  })
-
-  test('it shows no events while it lacks more erased topics than one report has', async () => {
-    for (let number = 0; number < 100; number += 1) {
-      await forget(leader, { topic: `${'x'.repeat(200)}${number}` })
-    }
-    await forget(leader, { topic: 'logs' })
-    await exchangeReports()
-
-    expect((await full.request('/events/logs/old')).body).toMatchObject(BEHIND)
-  })
 })
 
 // The clock stands still, so a request that waited would never end.

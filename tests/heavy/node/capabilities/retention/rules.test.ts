@@ -98,12 +98,8 @@ test.each([
   expect(await rulesOf(node)).toEqual(before)
 })
 
-test.each([
-  ['at three nodes', 3, {}],
-  ['at one node in log format 2', 1, { logFormatMax: 2 }],
-])('changes at the same time, %s, all stay', async (_, count, options) => {
-  const nodes = await startNodes(count, options)
-  await useNewestFormat(nodes)
+test('changes at the same time, at three nodes, all stay', async () => {
+  const nodes = await startNodes(3)
   await changeRule(nodes[0]!, { topic: 'a', max_age_sec: 600 })
   const changes = [
     ...['b', 'c', 'd'].map((topic) => ({ topic, max_age_sec: 60 })),
@@ -111,7 +107,7 @@ test.each([
     { topic: 'a', max_id_age_sec: 900 },
   ]
 
-  await Promise.all(changes.map((change, place) => changeRule(nodes[place % count]!, change)))
+  await Promise.all(changes.map((change, place) => changeRule(nodes[place % 3]!, change)))
 
   expect(await rulesOf(nodes[0]!)).toMatchObject([
     { topic: 'a', max_age_sec: 600, max_bytes: MIB, max_id_age_sec: 900 },
@@ -136,11 +132,7 @@ describe('a size limit counts only what is kept', () => {
     'single events, purged': () => forget(node, { ids: logs.slice(5) }).then(() => purge(node)),
   }
 
-  test.each(
-    Object.entries(FORGETS).flatMap(([how, act]) => [2, 3].map((format) => ({ how, act, format }))),
-  )('beside $how, in log format $format', async ({ act, format }) => {
-    node = await startNode({ logFormatMax: format })
-    await useNewestFormat([node])
+  test.each(Object.entries(FORGETS))('beside %s', async (_, act) => {
     await publish(node, 'orders', 'order')
     for (const id of logs) await node.publish({ ...id, payload: { text: 'x'.repeat(100_000) } })
     await act()

@@ -7,7 +7,7 @@ import { cursorText } from '../../../../../client/contract/query/time-cursor.mjs
 import { hashToken } from '../../../../../node/front/access/access.ts'
 import { send } from '../../../../node/capabilities/retention/tools.ts'
 import { OPERATIONS } from '../../../../node/front/http/openapi/world.ts'
-import { openNode, reachNewestFormat } from '../../../../node/harness.ts'
+import { openNode } from '../../../../node/harness.ts'
 import fc from '../../../../properties.ts'
 
 const VALUES = ['a', 'b', 'c', 'd']
@@ -31,7 +31,6 @@ const eventOf = (first, event_id, { level, source, email, second }, pad = '') =>
 /** `own`: by batch, the shop's event in it. */
 async function store(own, { content, padBytes }) {
   const node = await openNode()
-  await reachNewestFormat(node)
   for (let batch = 0; batch < BATCHES; batch += 1) {
     const events = Array.from({ length: 100 }, (_, place) =>
       eventOf('clinic', `${content.email}${batch}-${place}`, content, 'x'.repeat(padBytes)),

@@ -1,7 +1,7 @@
 // GET /metrics/search. tests/tools/monitoring/log-alerts.test.ts has it read by Prometheus.
 
 import { expect, test, vi } from 'vitest'
-import { reachNewestFormat, startNode, startNodes, turnsUntil } from '../../../harness.ts'
+import { startNode, startNodes, turnsUntil } from '../../../harness.ts'
 import { forget, idsIn, MINUTE_MS, pass, publish, setRules } from '../../retention/tools.ts'
 
 const ARRIVAL = 'last_arrival_timestamp_seconds'
@@ -52,7 +52,6 @@ test('a late event counts until its timestamp leaves the window, and an early on
 
 test('the last arrival is that of the newest event that is not forgotten', async () => {
   const node = await startNode()
-  await reachNewestFormat(node)
   const arrivals: string[] = []
   for (const event of eventsOf([{}, {}])) {
     node.clock.advance(1_000)
@@ -224,7 +223,6 @@ test('a scrape reads the counts of only its own topics', async () => {
 
 test('topics that are forgotten whole do not count towards the limit', async () => {
   const node = await startNode()
-  await reachNewestFormat(node)
   for (const day of [1, 2, 3])
     await node.publish(
       Array.from({ length: 700 }, (_, pod) => ({
@@ -243,7 +241,6 @@ test('topics that are forgotten whole do not count towards the limit', async () 
 
 test('a rule that moves outdates only the arrivals that it forgets', async () => {
   const node = await startNode()
-  await reachNewestFormat(node)
   await publish(node, 'kept', '1')
   await publish(node, 'brief', '1', '2')
   await forget(node, { ids: [{ topic: 'brief', event_id: '2' }] })

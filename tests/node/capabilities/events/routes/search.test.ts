@@ -1,7 +1,7 @@
 // The filters of GET /events, GET /histogram, and a consumer group that starts at a time.
 
 import { expect, test, vi } from 'vitest'
-import { reachNewestFormat, startNode } from '../../../harness.ts'
+import { startNode } from '../../../harness.ts'
 
 const at = (minute: number) => `2026-01-01T00:${String(minute).padStart(2, '0')}:00Z`
 const HOUR = `since=${at(0)}&until=2026-01-01T01:00:00Z`
@@ -57,7 +57,6 @@ test('a histogram counts the matches of each interval', async () => {
 
 test('a histogram leaves out forgotten events', async () => {
   const node = await withLogs()
-  await reachNewestFormat(node)
   const headers = { 'content-type': 'application/json' }
   await node.request('/forget', { method: 'POST', headers, body: '{"topic":"logs.web"}' })
 

@@ -6,19 +6,13 @@ import type { Sink, Subscription } from '../../../../../../node/capabilities/eve
 import { EVENT_STREAM } from '../../../../../../node/capabilities/events/follow/stream-text.ts'
 import { Subscribers } from '../../../../../../node/capabilities/events/follow/subscribers.ts'
 import { parseTopicPattern } from '../../../../../../node/util/topic-pattern.ts'
-import {
-  reachNewestFormat,
-  startNode,
-  type TestNode,
-  turnsUntil,
-} from '../../../../../node/harness.ts'
+import { startNode, type TestNode, turnsUntil } from '../../../../../node/harness.ts'
 import fc from '../../../../../properties.ts'
 
 let node: TestNode
 
 beforeEach(async () => {
-  // With its first log format, a node writes no entry of its own as time passes.
-  node = await startNode({ limits: { subscribersMax: 1_000 }, logFormatMax: 1 })
+  node = await startNode({ limits: { subscribersMax: 1_000 } })
 })
 
 const publish = (count: number, topic = 'orders') => {
@@ -100,7 +94,6 @@ describe('events that are forgotten', () => {
   }
   beforeEach(async () => {
     node = await startNode()
-    await reachNewestFormat(node)
   })
 
   test.each([0, 1, null])(

@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest'
 import { cursorText } from '../../../../../../client/contract/query/time-cursor.mjs'
-import { reachNewestFormat, startNode } from '../../../../../node/harness.ts'
+import { startNode } from '../../../../../node/harness.ts'
 
 const at = (second: number) => new Date(Date.UTC(2026, 0, 1, 0, 0, second)).toISOString()
 const get = (node, route, parameters) => node.request(`${route}?${new URLSearchParams(parameters)}`)
@@ -164,7 +164,6 @@ test('of a long payload, the first fields count, and the response says so', asyn
 
 test('a sample is spread over all matches, and estimates their counts', async () => {
   const node = await startNode()
-  await reachNewestFormat(node)
   for (let batch = 0; batch < 8; batch++) {
     const payload = { age: batch < 2 ? 'old' : 'new' }
     await node.publish(
@@ -187,7 +186,6 @@ test('a sample is spread over all matches, and estimates their counts', async ()
 
 test('a sample of a few large events is not left to the chance of whole windows', async () => {
   const node = await startNode()
-  await reachNewestFormat(node)
   const publish = (topic: string, length: number, payload: object) =>
     node.publish(Array.from({ length }, (_, i) => ({ topic, event_id: `${i}`, payload })))
   await publish('small', 64, {})

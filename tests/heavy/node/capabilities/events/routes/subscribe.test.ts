@@ -7,7 +7,6 @@ import { createApiServer } from '../../../../../../node/front/http/server.ts'
 import {
   type NodeOptions,
   READY_GRACE_MS,
-  reachIdentity,
   startNode,
   startNodes,
   type TestNode,
@@ -110,7 +109,6 @@ describe('before the cluster has an identity', () => {
     const early = await get('/subscribe?after=0')
     await early.has('"o-1"')
 
-    await reachIdentity(node)
     if (next === 'an event') await publish('o-2')
     else node.clock.advance(2_500)
     await early.end()
@@ -129,8 +127,6 @@ describe('before the cluster has an identity', () => {
     const waits = vi.spyOn(node.backend, 'waitFor')
     const stream = get('/subscribe')
     await expect.poll(() => waits).toHaveBeenCalled()
-
-    await reachIdentity(node)
 
     expect((await stream).answer.headers['sekali-identity']).toBe(node.backend.standing().identity)
   })

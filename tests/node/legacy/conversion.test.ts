@@ -2,8 +2,8 @@
 // power cut that loses unsynced batches, leaves a store in which each value can be read.
 
 import { expect, test } from 'vitest'
+import { beginConversion } from '../../../node/legacy/conversion.ts'
 import { CheckedStore } from '../../../node/leveldb/checked-store.ts'
-import { beginConversion } from '../../../node/leveldb/conversion.ts'
 import { APPLIED_MARK, CONVERTED_MARK } from '../../../node/leveldb/marks.ts'
 import { pairsOf, type SortedStore } from '../../../node/leveldb/sorted-store.ts'
 import { Random } from '../../../raft/core/random.ts'

@@ -4,17 +4,17 @@
 //
 // This is decided before the event goes into the log. All nodes still compare only fingerprints.
 
+import { nextTurn } from '../front/admission/turns.ts'
+import { readCloudEvents } from '../front/ingest/read-cloud-events.ts'
+import { readPublish } from '../front/ingest/read-publish.ts'
 import {
   type EncodedEvents,
   EventCursor,
   FINGERPRINT_AT,
   FINGERPRINT_BYTES,
   type RoundedFingerprint,
-} from '../../machine/formats/command.ts'
-import type { EventReader, RenderEvent } from '../../machine/queries/types.ts'
-import { nextTurn } from '../admission/turns.ts'
-import { readCloudEvents } from './read-cloud-events.ts'
-import { readPublish } from './read-publish.ts'
+} from '../machine/formats/command.ts'
+import type { EventReader, RenderEvent } from '../machine/queries/types.ts'
 
 /** The stored event has passed these limits already. */
 const NO_LIMITS = {

@@ -4,10 +4,16 @@
 // do not, whoever writes them. The values and the mark are in one batch, so a crash at any moment
 // changes nothing about this rule. The keys of the marks themselves (`m…`) are done at the start.
 
+import { checked, withChecksum } from '../leveldb/checksums.ts'
+import { CONVERTED_MARK, FORMAT_MARK, FORMAT_VALUE } from '../leveldb/marks.ts'
+import type {
+  Database,
+  KeyRange,
+  SortedStore,
+  StoreBatch,
+  StoreIterator,
+} from '../leveldb/sorted-store.ts'
 import { OneAtATime } from '../util/one-at-a-time.ts'
-import { checked, withChecksum } from './checksums.ts'
-import { CONVERTED_MARK, FORMAT_MARK, FORMAT_VALUE } from './marks.ts'
-import type { Database, KeyRange, SortedStore, StoreBatch, StoreIterator } from './sorted-store.ts'
 
 const STEP_BYTES = 64 * 1024
 const VALUES_AT_ONCE = 32

@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { Level } from 'level'
 import { expect, onTestFinished, test } from 'vitest'
-import { convertFirstRelease } from '../../../../../node/data-dir/first-release/upgrade.ts'
 import { prepare } from '../../../../../node/data-dir/prepare.ts'
 import { EXIT, exitCodeOf } from '../../../../../node/exit-codes.ts'
+import { convertFirstRelease } from '../../../../../node/legacy/first-release/upgrade.ts'
 import { realFiles } from '../../../../../raft/log/files.ts'
 import { redo } from '../../../../../raft/redo.ts'
 import {
@@ -17,7 +17,7 @@ import {
   openLog,
   STORE_ID,
   writeOldData,
-} from '../../../../node/data-dir/first-release/old-data.ts'
+} from '../../../../node/legacy/first-release/old-data.ts'
 import type { TestEntry } from '../../../../node/machine/events/logs.ts'
 import { eventAt, openMachine } from '../../../../node/machine/events/open-machine.ts'
 

@@ -7,10 +7,10 @@ import { openLevel } from '../../leveldb/open-level.ts'
 import { isRefusalOfTheSystem, StoreLockedError } from '../../leveldb/store-errors.ts'
 import { added, EMPTY_SUM, sameDigest } from '../../machine/digest-sum.ts'
 import { EventJournal } from '../../machine/event-journal.ts'
-import { FIRST_LOG_FORMAT } from '../../machine/formats/log-format.ts'
 import { encodeState, type RecordTotals } from '../../machine/formats/state.ts'
 import { EMPTY_TOTALS, encodeTotals } from '../../machine/formats/totals.ts'
 import type { Log } from '../../util/log.ts'
+import { FIRST_LOG_FORMAT } from '../log-formats.ts'
 import {
   newCommand,
   OLD_APPLIED_KEY,
