@@ -34,6 +34,8 @@ import { openMachine } from './machine/events/open-machine.ts'
 import { ManualClock } from './manual-clock.ts'
 import { redo, SequencedReplica, Sequencer } from './sequencer.ts'
 
+/** A new cluster writes its log format and its identity. */
+export const FOUNDING_ENTRIES = 2
 export const PUBLISH_DEADLINE_MS = 10_000
 export const READY_GRACE_MS = 5_000
 /** A node with more entries than this still to apply is not ready. */
@@ -68,6 +70,8 @@ export interface NodeOptions {
   readonly shard?: Shard
   /** Given: it began with an empty disk, and has no leader until the test heals the sequencer. */
   readonly onFirstCatchUp?: () => void
+  /** It has no leader, and so no log entry of its own, until the test heals the sequencer. */
+  readonly isLeaderless?: boolean
   /** By node id, how many ms the time of day of its capabilities is ahead. */
   readonly skews?: ReadonlyMap<string, number>
   /** Keeps the store there; absent: in memory. */
@@ -205,7 +209,7 @@ async function startNodeIn(
   replica.onTurn = () => backend.moved()
   replica.beforeTurn = () => backend.gather()
   clock.onAdvance(() => backend.tick())
-  if (options.onFirstCatchUp) sequencer.loseLeader()
+  if (options.onFirstCatchUp || options.isLeaderless) sequencer.loseLeader()
   backend.moved()
   await turnsUntil(() => sequencer.leader === null || backend.unready().length === 0)
   const faults: string[] = []
@@ -280,7 +284,6 @@ async function startNodeIn(
   const room = CAPABILITIES.events.open(api)
   const events = { ...CAPABILITIES.events, open: () => room }
   const { app, ops, hooks: hooksApp, described } = openHttpApi(api, { ...CAPABILITIES, events })
-  // A new cluster now has two entries: its log format and its identity.
   backend.moved()
   await turnsUntil(() => sequencer.leader === null || backend.standing().identity !== null)
   const request = async (path: string, init?: RequestInit): Promise<Reply> => {

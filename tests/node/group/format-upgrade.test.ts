@@ -30,7 +30,7 @@ async function pass(nodes: readonly TestNode[], seconds: number): Promise<void> 
 
 /** A cluster in use, in which n3 runs the older release. */
 async function startMixed(): Promise<TestNode[]> {
-  const nodes = await startNodes(3, { ...newer, onFirstCatchUp() {} })
+  const nodes = await startNodes(3, { ...newer, isLeaderless: true })
   nodes[0]!.sequencer.otherFormats.set('n3', 10)
   nodes[0]!.sequencer.heal()
   await ask(nodes[0]!, take)
@@ -123,7 +123,7 @@ test.each(['from its log', 'from its checkpoint'])(
 )
 
 /** No leader has raised their log, which is in format 1. */
-const startOld = () => startNodes(3, { ...newer, onFirstCatchUp() {} })
+const startOld = () => startNodes(3, { ...newer, isLeaderless: true })
 
 test('an old format is left at once, without a member that is away, and a write waits for that', async () => {
   const nodes = await startOld()

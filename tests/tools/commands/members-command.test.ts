@@ -89,7 +89,7 @@ test('`add` does not wait for a node of another shard', async () => {
 
 test('`add` at a follower waits until the learner reports that it has caught up', async () => {
   const nodes = await startNodes(4)
-  const [_leader, follower, , learner] = nodes as [TestNode, TestNode, TestNode, TestNode]
+  const [, follower, , learner] = nodes as [TestNode, TestNode, TestNode, TestNode]
   for (const { replica } of nodes) replica.voters = ['n1', 'n2', 'n3']
   follower.newcomers.push({ node_id: 'n4', peer_url: 'http://127.0.0.1:1', newest_log_format: 4 })
   const url = await listen(follower)
@@ -108,7 +108,7 @@ test('`add` at a follower waits until the learner reports that it has caught up'
 })
 
 test('a removal succeeds if the only node in reach exits after it has left the voters', async () => {
-  const [_leader, leaving] = (await startNodes(3)) as [TestNode, TestNode]
+  const [, leaving] = (await startNodes(3)) as [TestNode, TestNode]
   let polls = 0
   const server = createServer(async ({ url, method }, response) => {
     const { status, headers, text } = await leaving.request(url!, { method: method! })

@@ -72,12 +72,10 @@ test('a restored cluster needs a new folder, which it gets once its history has 
   const [node, folder, next] = [await servedNode(), newFolder(), newFolder()]
   await publish(node, 'a')
   await backup(node, folder)
-  const copy = await served(await restored(folder))
-  copy.replica.pauseApply()
+  const copy = await served(await restored(folder, {}, { isLeaderless: true }))
 
   await expect(backup(copy, next, { consistency: 'local' })).rejects.toThrow('no leader since')
-  copy.replica.resumeApply()
-  copy.clock.advance(100)
+  copy.sequencer.heal()
   await turnsUntil(() => copy.backend.standing().history !== '')
 
   await expect(backup(copy, folder)).rejects.toThrow(REFUSAL)

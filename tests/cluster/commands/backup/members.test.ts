@@ -56,7 +56,7 @@ test('a folder goes on when no node of its first backup is left, and a restore k
 })
 
 test('a node that has not joined yet makes no empty backup', async () => {
-  const [node] = await startNodes(1, { onFirstCatchUp() {} })
+  const [node] = await startNodes(1, { isLeaderless: true })
   const folder = newFolder()
 
   const saving = backup(await served(node!), folder, { consistency: 'local' })

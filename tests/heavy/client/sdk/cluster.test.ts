@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest'
 import type { Sekali } from '../../../../client/sekali.ts'
 import { start, urlOf } from '../../../client/sdk/cluster.ts'
 import { eventNumber, events } from '../../../client/sdk/world.ts'
-import { PUBLISH_DEADLINE_MS, turnsUntil } from '../../../node/harness.ts'
+import { FOUNDING_ENTRIES, PUBLISH_DEADLINE_MS, turnsUntil } from '../../../node/harness.ts'
 
 const all = async <Item>(items: AsyncIterable<Item>): Promise<Item[]> => {
   const list: Item[] = []
@@ -78,7 +78,7 @@ describe('publishing', () => {
 
     expect(error).toMatchObject({ code: 'outcome_unknown', retryable: true })
     expect(world.nowMs).toBeLessThanOrEqual(30_000)
-    expect(sequencer.entries).toEqual([])
+    expect(sequencer.entries).toHaveLength(FOUNDING_ENTRIES)
   })
 
   test('no node that can find a leader in time: no_leader, certainly not stored', async () => {
@@ -100,11 +100,11 @@ describe('publishing', () => {
     sequencer.stall()
 
     const published = client().publish(events(10))
-    await turnsUntil(() => sequencer.entries.length === 1)
+    await turnsUntil(() => sequencer.entries.length === FOUNDING_ENTRIES + 1)
     world.clock.advance(3_000) // which the first try has
     await world.turns()
     world.advanceToNext() // the pause
-    await turnsUntil(() => sequencer.entries.length === 2)
+    await turnsUntil(() => sequencer.entries.length === FOUNDING_ENTRIES + 2)
     sequencer.heal()
     const results = await world.drive(published)
 
@@ -119,7 +119,7 @@ describe('publishing', () => {
     sequencer.stall()
 
     const published = client().publish(eventNumber(1))
-    await turnsUntil(() => sequencer.entries.length === 1)
+    await turnsUntil(() => sequencer.entries.length === FOUNDING_ENTRIES + 1)
     down.add('n1')
     sequencer.heal('n2')
 

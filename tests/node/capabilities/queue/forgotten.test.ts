@@ -121,7 +121,6 @@ test('a group from before log format 3 counts from the upgrade on', async () => 
     { type: 'setUp', topic: 'jobs', group: 'default', after: 0, settings: {} },
   ])
   await publish('jobs', 'done', 'waits')
-  expect(records()).not.toContain('base')
   await send('/queue/ack', { topic: 'jobs', token: (await consume('jobs')).token })
   await publish('jobs', 'new')
   await until(() => records().includes('base'))

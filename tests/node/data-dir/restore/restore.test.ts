@@ -63,7 +63,7 @@ test('everything is as it was, and no token is given out a second time', async (
   await restoreIfEmpty(options)
   const restored = await started(options)
 
-  const { stateDigest: _, ...before } = node.machine.stats() // the restore itself is a new record
+  const { stateDigest: _, appliedIndex: __, ...before } = node.machine.stats() // the restore itself is a new record
   expect(restored.machine.stats()).toMatchObject(before)
   expect((await restored.request('/locks/state')).body).toEqual(
     (await node.request('/locks/state')).body,

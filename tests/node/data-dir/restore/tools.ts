@@ -53,7 +53,10 @@ export async function restoreIfEmpty(options): Promise<void> {
 }
 
 /** Starts the node that was restored, as node.ts does. */
-export async function started({ dataDir, logOptions }: RestoreOptions): Promise<TestNode> {
+export async function started(
+  { dataDir, logOptions }: RestoreOptions,
+  ofNode = {},
+): Promise<TestNode> {
   const log = new LogOnDisk(logOptions)
   const { checkpoint, base, hardState } = await log.load()
   await log.close()
@@ -61,18 +64,19 @@ export async function started({ dataDir, logOptions }: RestoreOptions): Promise<
   expect(hardState.term).toBeGreaterThanOrEqual(base.term)
   const directory = path.join(dataDir, 'state')
   // The next entry follows the backup, and the new history gets another name than the first one.
-  const entries = new Array(base.index)
-  return startNode({ directory, log: { checkpoint, entries }, random: 0.5 })
+  const entries = Array.from({ length: base.index }, (_, place) => ({ index: place + 1 }))
+  return startNode({ directory, log: { checkpoint, entries }, random: 0.5, ...ofNode })
 }
 
 /** Also lets the scrubber confirm that the records explain all missing content. */
 export async function restored(
   from: string,
   more: Partial<RestoreOptions> = {},
+  ofNode = {},
 ): Promise<TestNode> {
   const options = { ...into(newDirectory(), from), ...more }
   await restoreIfEmpty(options)
-  const node = await started(options)
+  const node = await started(options, ofNode)
   while (!(await node.machine.maintenance.scrub()));
   return node
 }

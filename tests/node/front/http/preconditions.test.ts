@@ -55,7 +55,7 @@ describe('the identity of a cluster', () => {
   })
 
   test('a node that has not applied it yet catches up, and calls no client a stranger', async () => {
-    const [n1, n2] = await startNodes(3, { onFirstCatchUp() {} })
+    const [n1, n2] = await startNodes(3, { isLeaderless: true })
     n2.replica.pauseApply()
     n1.sequencer.heal()
     const identity = await identified(n1)

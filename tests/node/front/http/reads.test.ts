@@ -9,6 +9,7 @@ import {
   statsSchema,
 } from '../../../../client/contract/api/state.ts'
 import {
+  FOUNDING_ENTRIES,
   PUBLISH_DEADLINE_MS,
   READY_GRACE_MS,
   startNode,
@@ -325,7 +326,7 @@ describe('the cluster and the probes', () => {
     behind: async (node: TestNode) => {
       node.replica.pauseApply()
       void node.publish(event('a', '1'))
-      await turnsUntil(() => node.sequencer.committed === 3)
+      await turnsUntil(() => node.sequencer.committed === FOUNDING_ENTRIES + 1)
     },
     stopping: (node: TestNode) => node.backend.stopTaking(),
   }
@@ -388,7 +389,7 @@ describe('the cluster and the probes', () => {
     const node = await startNode()
     node.sequencer.stall()
     const published = node.publish(event('a', '1'))
-    await turnsUntil(() => node.sequencer.entries.length === 3)
+    await turnsUntil(() => node.sequencer.entries.length === FOUNDING_ENTRIES + 1)
 
     for (let ms = 0; ms <= READY_GRACE_MS; ms += 1_000) node.clock.advance(1_000)
     expect(node.backend.unready()).toEqual(['no_leader'])

@@ -4,7 +4,14 @@ import { gzipSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
 import { problemSchema } from '../../../../../client/contract/api/problem.ts'
 import { publishAnswerSchema } from '../../../../../client/contract/api/publish.ts'
-import { type Reply, startNode, startNodes, type TestNode, turnsUntil } from '../../../harness.ts'
+import {
+  FOUNDING_ENTRIES,
+  type Reply,
+  startNode,
+  startNodes,
+  type TestNode,
+  turnsUntil,
+} from '../../../harness.ts'
 
 const event = (id: string, more: object = {}) => ({ topic: 'orders', event_id: id, ...more })
 
@@ -368,13 +375,13 @@ describe('when the cluster cannot answer', () => {
     node.sequencer.stall()
     node.replica.isOutpaced = true
     const first = node.publish(event('1'))
-    await turnsUntil(() => node.sequencer.entries.length === 1)
+    await turnsUntil(() => node.sequencer.entries.length === FOUNDING_ENTRIES + 1)
     const second = node.publish(event('2'))
     await turnsUntil(() => node.sequencer.pending === 2)
 
     node.clock.advance(2_000)
     node.replica.wake()
-    await turnsUntil(() => node.sequencer.entries.length >= 2)
+    await turnsUntil(() => node.sequencer.entries.length >= FOUNDING_ENTRIES + 2)
     node.sequencer.heal()
 
     expect([(await first).status, (await second).status]).toEqual([200, 200])

@@ -6,7 +6,12 @@ import type { Sink, Subscription } from '../../../../../../node/capabilities/eve
 import { EVENT_STREAM } from '../../../../../../node/capabilities/events/follow/stream-text.ts'
 import { Subscribers } from '../../../../../../node/capabilities/events/follow/subscribers.ts'
 import { parseTopicPattern } from '../../../../../../node/util/topic-pattern.ts'
-import { startNode, type TestNode, turnsUntil } from '../../../../../node/harness.ts'
+import {
+  FOUNDING_ENTRIES,
+  startNode,
+  type TestNode,
+  turnsUntil,
+} from '../../../../../node/harness.ts'
 import fc from '../../../../../properties.ts'
 
 let node: TestNode
@@ -495,7 +500,7 @@ test('the terms of a filtered stream take turns with other work within one large
 describe('a store that is built again', () => {
   const rebuild = async (upTo: number): Promise<void> => {
     await node.machine.empty()
-    await node.machine.apply(node.sequencer.entries.slice(0, upTo))
+    await node.machine.apply(node.sequencer.entries.slice(0, FOUNDING_ENTRIES + upTo))
   }
 
   test('everybody waits, then goes on where it was', async () => {
@@ -512,7 +517,7 @@ describe('a store that is built again', () => {
     await new Promise((resolve) => setImmediate(resolve))
     expect([asked.positions, fresh.begins]).toEqual([[], []])
 
-    await node.machine.apply(node.sequencer.entries.slice(1))
+    await node.machine.apply(node.sequencer.entries.slice(FOUNDING_ENTRIES + 1))
     node.replica.rebuilding = false
     node.clock.advance(1)
     await settled()
@@ -544,7 +549,7 @@ describe('a store that is built again', () => {
     await rebuild(2)
     gate.resolve()
     await turns()
-    await node.machine.apply(node.sequencer.entries.slice(2))
+    await node.machine.apply(node.sequencer.entries.slice(FOUNDING_ENTRIES + 2))
     node.replica.rebuilding = false
     node.clock.advance(1_000)
     await reader.has(5)

@@ -5,7 +5,12 @@ import { describe, expect, test } from 'vitest'
 import { cloudEventSchema } from '../../../../../../client/contract/api/cloud-event.ts'
 import { storedEventSchema } from '../../../../../../client/contract/api/event.ts'
 import { readClients } from '../../../../../../client/contract/files/clients-file.ts'
-import { type Reply, startNode, type TestNode } from '../../../../../node/harness.ts'
+import {
+  FOUNDING_ENTRIES,
+  type Reply,
+  startNode,
+  type TestNode,
+} from '../../../../../node/harness.ts'
 
 const ONE = 'application/cloudevents+json'
 const BATCH = 'application/cloudevents-batch+json'
@@ -99,7 +104,7 @@ describe('structured and batched', () => {
       results: [],
     })
     expect(reply.headers.get('sekali-outcome')).toBe('none')
-    expect(node.sequencer.entries).toEqual([])
+    expect(node.sequencer.entries).toHaveLength(FOUNDING_ENTRIES)
   })
 
   test('every character comes back as it was sent: extensions, unknown digits, order, escapes', async () => {
