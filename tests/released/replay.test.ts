@@ -48,8 +48,7 @@ test.for(LOGS.filter(({ rebuilt }) => rebuilt))(
 // A rescue applies the log and adds nothing, so even the digest of the records is fixed.
 test.for(LOGS.filter(({ digests }) => digests))(
   '$name: a rescue replays and backs up',
-  async (log, context) => {
-    const { expect, directory, newCluster } = context
+  async (log, { expect, directory, newCluster }) => {
     const cluster = await newCluster(unpacked(log, directory))
     const url = cluster.url(log.members[0])
 
