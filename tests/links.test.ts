@@ -36,7 +36,7 @@ test('every link to a heading leads to one that its page has', () => {
 })
 
 /** Messages of releases name these pages, so they stay, and link to where their content is now. */
-const SIGNPOSTS = ['docs/monitoring/README.md', 'docs/operations.md']
+const SIGNPOSTS = ['docs/monitoring/README.md']
 
 test('the index leads to every page of docs, except those that only point elsewhere', () => {
   const index = 'docs/README.md'

@@ -31,7 +31,7 @@ function queriesFor({ topic, source, timestamp, texts, fields }) {
   ]
 }
 
-// Side by side: each cluster waits a minute before it raises the log format.
+// Side by side: a cluster in the format of the last release waits a minute before it raises it.
 test.concurrent.for(ARCHIVES)(
   'the $kind of $release',
   async ({ release, kind }, { expect, directory, newCluster }) => {

@@ -60,6 +60,7 @@ test.for(LOGS.filter(({ digests }) => digests))(
       'backup',
       path.join(directory, 'saved'),
       '--local',
+      ...(log.env?.SHARD ? ['--shard', log.env.SHARD[0]] : []),
       '--check',
     )
     expect(stdout).toContain(log.digests.last_position.toLocaleString('en-US'))
