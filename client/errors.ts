@@ -7,6 +7,8 @@ import type { ProblemFacts } from './contract/api/problem.ts'
 export interface ErrorFacts extends ProblemFacts {
   /** An earlier retry does not help. */
   readonly retryAfterMs?: number
+  /** @internal The last try got this status from something that is no node. `isAlways`: so did all others. */
+  readonly proxy?: { readonly status: number; readonly isAlways: boolean }
 }
 
 /** An error of normal operation. Its `code` never changes. Its message is for people. */

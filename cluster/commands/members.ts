@@ -60,14 +60,16 @@ class Members {
     const complaints = new Complaints(nodes, say)
     const onRetry: Complaints['retrying'] = (retry) => {
       if (this.#tries === null) return
-      const cause = this.#tries.last?.cause
+      const { cause } = retry
       // The SDK would repeat these, but every node says the same until an operator acts.
       const code = cause instanceof SekaliError ? cause.code : null
       if (code === 'limit_reached') throw cause
       complaints.retrying(retry)
     }
-    const onWarning = complaints.warning
-    this.#connection = new Connection({ nodes, token, onRetry, onWarning }, systemPorts())
+    this.#connection = new Connection(
+      { ...complaints.options, nodes, token, onRetry },
+      systemPorts(),
+    )
     this.#print = (line) => {
       display.clear()
       print(line)

@@ -18,6 +18,8 @@ interface BadInput {
   readonly type: 'bad'
   readonly place: string
   readonly reason: string
+  /** A whole file has failed. */
+  readonly isFile?: true
 }
 
 /** Lines that were not sent, because the cluster has them. They count as duplicates. */

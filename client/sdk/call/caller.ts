@@ -35,7 +35,7 @@ import type { KnownNode, Roster } from './roster.ts'
 import { ShardCheck } from './shard-check.ts'
 import type { Span } from './span.ts'
 import type { TokenSource } from './token.ts'
-import { FROM_NO_NODE, isTimeout, type Retry, Tries } from './tries.ts'
+import { ForeignResponse, isTimeout, type Retry, Tries } from './tries.ts'
 import { type Sent, Wire } from './wire.ts'
 
 /** A function is called for each try, with the time that the node may wait. */
@@ -226,8 +226,8 @@ export class Caller {
     const barredMs = barredUntilMs - this.#ports.monotonicMs()
     const pauseMs = pauseBeforeTry(tries.failures, barredMs, this.#ports.random)
     if (pauseMs >= span.leftMs()) return false
-    const { url, reason, open } = tries.last!
-    const tell = (): unknown => this.#options.onRetry?.({ url, reason, open, pauseMs })
+    const { url, reason, open, cause } = tries.last!
+    const tell = (): unknown => this.#options.onRetry?.({ url, reason, open, pauseMs, cause })
     // An error of onRetry ends a call of the program, but not one of a worker.
     if (span.outages === undefined) tell()
     else guarded('onRetry', tell)
@@ -270,7 +270,7 @@ export class Caller {
       if (isTimeout(error)) noteTimeout(tries, factor)
       // The status of a proxy says more than a read that the deadline has cut short.
       const isCutShort = !writes && timeMs < tryMs && isTimeout(error)
-      if (isCutShort && tries.last?.reason.endsWith(FROM_NO_NODE)) return null
+      if (isCutShort && tries.last?.cause instanceof ForeignResponse) return null
       this.failed(tries, error, writes && mayHaveArrived)
       // Behind one address, a call needs many chances, which growing pauses would take away again.
       const isDetour = this.roster.isDetour(node) && call.node === undefined
@@ -342,7 +342,7 @@ export class Caller {
       noteResponse(tries)
       if (tries.refusals !== null) tries.refusals.count = 0
     }
-    const cause = error ?? new Error(`${answer.status} ${FROM_NO_NODE}`)
+    const cause = error ?? new ForeignResponse(answer.status)
     const retryAfterMs = parseRetryAfter(answer.header('retry-after'), this.#ports.wallMs())
     const pauseMs = error ? retryAfterMs : Math.min(retryAfterMs, PROXY_RETRY_AFTER_MS_MAX)
     this.failed(tries, cause, call.writes === true && mayHaveEffect(error), pauseMs)

@@ -9,6 +9,8 @@ const REMINDER_MS = 60_000
 /** Reads go on without a majority, so their success says nothing about writes. */
 export type Kind = 'read' | 'write'
 
+type Warn = (text: string, kind?: 'outage') => void
+
 interface Run {
   readonly sinceMs: number
   readonly lastMs: number
@@ -16,7 +18,7 @@ interface Run {
 
 export class Outages {
   readonly #clock: Clock
-  readonly #warn: (text: string) => void
+  readonly #warn: Warn
   readonly #hasTimer: boolean
   /** Calls that keep trying, each with the time at which it counts as stalled. */
   readonly #trying = new Map<object, number>()
@@ -27,7 +29,7 @@ export class Outages {
   #timer: { readonly atMs: number; readonly cancel: () => void } | null = null
 
   /** `warn` gets a predicate, such as "works again". Without a timer, it speaks only when a try ends. */
-  constructor(clock: Clock, warn: (text: string) => void, hasTimer = true) {
+  constructor(clock: Clock, warn: Warn, hasTimer = true) {
     this.#hasTimer = hasTimer
     this.#clock = clock
     this.#warn = warn
@@ -95,6 +97,6 @@ export class Outages {
 
   #report(): void {
     this.#reportedMs = this.#clock.monotonicMs()
-    this.#warn(`cannot work, and keeps trying: ${this.#cause}`)
+    this.#warn(`cannot work, and keeps trying: ${this.#cause}`, 'outage')
   }
 }

@@ -8,7 +8,15 @@ import { failureText } from '../platform/transport.ts'
 import { meaningOf } from './failures.ts'
 import type { KnownNode } from './roster.ts'
 
-export const FROM_NO_NODE = 'from what is no node'
+/** A response that is not sekali's, as from a proxy or a wrong address. */
+export class ForeignResponse extends Error {
+  readonly status: number
+
+  constructor(status: number) {
+    super(`${status} from what is no node`)
+    this.status = status
+  }
+}
 
 /** A try that failed and will be repeated. */
 export interface Retry {
@@ -19,11 +27,11 @@ export interface Retry {
   readonly open: boolean
   /** How long the client waits before the next try. */
   readonly pauseMs: number
+  /** @internal The answer of the node, or the reason why none came. */
+  readonly cause?: unknown
 }
 
 interface FailedTry extends Omit<Retry, 'pauseMs'> {
-  /** The answer of the node, or the reason why none came. */
-  readonly cause: unknown
   /** The last earlier try that has failed for another reason. */
   readonly before: Pick<Retry, 'url' | 'reason'> | undefined
 }
@@ -121,13 +129,13 @@ export function notStored(last: FailedTry | null): SekaliError {
   }
   const { url, reason, cause, before } = last
   if (cause instanceof SekaliError) return cause
+  const proxy = cause instanceof ForeignResponse && { status: cause.status, isAlways: !before }
   // A wrong address among the nodes would otherwise hide why the right ones have failed.
-  const earlier =
-    before && reason.endsWith(FROM_NO_NODE) ? `; before, ${before.url}: ${before.reason}` : ''
+  const earlier = proxy && before ? `; before, ${before.url}: ${before.reason}` : ''
   return new SekaliError(
     'unreachable',
     `no node answered; last ${url}: ${reason}${earlier}`,
-    {},
+    proxy ? { proxy } : {},
     { cause },
   )
 }

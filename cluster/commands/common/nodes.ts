@@ -1,8 +1,7 @@
 // Finds the cluster for a command: the given nodes, or the cluster that runs on this machine.
 
-import { ERROR_KINDS } from '../../../client/contract/api/error-codes.ts'
-import type { Retry } from '../../../client/sdk/call/tries.ts'
-import { failureText } from '../../../client/sdk/platform/transport.ts'
+import { SekaliError } from '../../../client/errors.ts'
+import { isTimeout, type Retry } from '../../../client/sdk/call/tries.ts'
 import type { SekaliOptions } from '../../../client/sekali.ts'
 import { nodeUrls } from './args.ts'
 import { clusterOn } from './running.ts'
@@ -43,7 +42,6 @@ export function addressOf(
 const SAME_OUTAGE_MS = 30_000
 /** On a slow link, timeouts and successes take turns. */
 const TIMEOUTS_APART_MS_MIN = 60_000
-const TIMED_OUT = failureText(new DOMException('', 'TimeoutError'))
 
 /**
  * Tells people why a command waits. The problem of each node is shown only once, until a node has
@@ -72,14 +70,14 @@ export class Complaints {
 
   /** For the client of a command. */
   get options() {
-    return { onRetry: this.retrying, onWarning: this.warning }
+    return { onRetry: this.retrying, onWarning: this.#tell, onOutage: this.#outage }
   }
 
-  readonly retrying = ({ url, reason }: Pick<Retry, 'url' | 'reason'>): void => {
-    if (reason === TIMED_OUT && this.#nowMs() < this.#quietToMs) return
+  readonly retrying = ({ url, reason, cause }: Pick<Retry, 'url' | 'reason' | 'cause'>): void => {
+    if (isTimeout(cause) && this.#nowMs() < this.#quietToMs) return
     const wasSilent = this.#isSilent()
     this.#failures = this.#failing.size === 0 ? 1 : this.#failures + 1
-    this.#failing.set(url, !Object.hasOwn(ERROR_KINDS, reason.split(':')[0]!))
+    this.#failing.set(url, !(cause instanceof SekaliError))
     if (!this.#told.has(url)) {
       this.#tell(`${url}: ${reason}`)
       this.#toldMs = this.#nowMs()
@@ -87,14 +85,13 @@ export class Complaints {
     this.#told.add(url)
     if (!wasSilent && this.#isSilent()) {
       this.#tell(`No node answers; trying again until one does. ${IS_IT_RUNNING}`)
-      if (reason === TIMED_OUT) this.#quietToMs = this.#nowMs() + TIMEOUTS_APART_MS_MIN
+      if (isTimeout(cause)) this.#quietToMs = this.#nowMs() + TIMEOUTS_APART_MS_MIN
     }
   }
 
-  /** For the client's warnings. That of an outage is left out if its cause has just been told. */
-  readonly warning = (text: string): void => {
-    const isTold = this.#nowMs() - this.#toldMs < SAME_OUTAGE_MS
-    if (!(isTold && text.includes(' cannot work'))) this.#tell(text)
+  /** The client's warning is left out if its cause has just been told. */
+  readonly #outage = (text: string): void => {
+    if (this.#nowMs() - this.#toldMs >= SAME_OUTAGE_MS) this.#tell(text)
   }
 
   answered(): void {

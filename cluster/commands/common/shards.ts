@@ -170,6 +170,7 @@ async function reportsOf(lists: readonly (readonly string[])[], waitMs: number):
 interface Failure {
   readonly url: string
   readonly reason: string
+  readonly cause?: unknown
   /** A node has refused the client. */
   readonly isRefusal: boolean
 }
@@ -202,6 +203,6 @@ async function ask(node: NodeClient): Promise<Report | Failure> {
     const isRefusal = meaningOf(errorOf(status, body)) === 'refused'
     return { url, reason: `it answered ${status}${detailOf(body)}`, isRefusal }
   } catch (error) {
-    return { url, reason: failureText(error), isRefusal: false }
+    return { url, reason: failureText(error), cause: error, isRefusal: false }
   }
 }

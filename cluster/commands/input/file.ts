@@ -4,7 +4,7 @@
 import { fstatSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { CommandError } from '../common/args.ts'
-import { encodingOf } from './encoding.ts'
+import { encodingOf, NO_TEXT, type Unreadable } from './encoding.ts'
 import { DamagedError, unpacked } from './unpack.ts'
 
 export interface InputFile {
@@ -65,14 +65,32 @@ export async function openInput(path: string, stopped?: Promise<unknown>): Promi
   }
 }
 
+/** A file cannot be read, or not to its end. */
+export class FileError extends CommandError {
+  /** The message without the name of the file. */
+  readonly reason: string
+  /** `damaged`, `binary`, `unsupported`, or the code of the system's error. */
+  readonly fault: string
+
+  constructor(name: string, reason: string, fault: string) {
+    super(`${name} ${reason}`)
+    this.reason = reason
+    this.fault = fault
+  }
+}
+
+export const unreadableFile = (name: string, found: Unreadable): FileError =>
+  new FileError(name, found.unreadable, found === NO_TEXT ? 'binary' : 'unsupported')
+
 export function explained(error: unknown, name: string): unknown {
-  const damaged = (how: string) => new CommandError(`${name} is damaged or incomplete (${how})`)
+  const damaged = (how: string) =>
+    new FileError(name, `is damaged or incomplete (${how})`, 'damaged')
   if (error instanceof DamagedError) return damaged(error.message)
   const { code } = error as NodeJS.ErrnoException
   if (code === undefined || error instanceof CommandError) return error
   return /^Z(STD)?_/.test(code)
     ? damaged(code)
-    : new CommandError(`${name} cannot be read (${code})`)
+    : new FileError(name, `cannot be read (${code})`, code)
 }
 
 export async function* textOf(
@@ -94,7 +112,7 @@ export async function* textOf(
   if (encoding === 'gzip' || encoding === 'zstd') {
     return yield* textOf(unpacked(all(), encoding), name)
   }
-  if (typeof encoding === 'object') throw new CommandError(`${name} ${encoding.unreadable}`)
+  if (typeof encoding === 'object') throw unreadableFile(name, encoding)
   // UTF-8 stays exactly as it is, because the ids of lines depend on each byte.
   if (encoding === 'utf-8') return yield* all()
   const decoder = new TextDecoder(encoding)

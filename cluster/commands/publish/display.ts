@@ -38,9 +38,8 @@ export class Display {
   }
 
   /** A whole file that fails is always named. */
-  fail({ place, reason }: Failure): void {
-    const isOfEvent = /(?:^|: )(?:lines?|event) \d/.test(place)
-    if (!isOfEvent || ++this.#failures.count <= FAILURES_SHOWN)
+  fail({ place, reason }: Failure, isFile: boolean): void {
+    if (isFile || ++this.#failures.count <= FAILURES_SHOWN)
       this.#screen.print(`${place}: ${reason}`)
   }
 

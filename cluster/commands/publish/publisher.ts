@@ -22,7 +22,7 @@ export interface PublisherPorts {
   readonly failsOnConflict?: boolean
   readonly onSend?: (event: OutgoingEvent['event']) => void
   readonly onStored?: () => void
-  readonly onFailure?: ((failure: Failure) => void) | undefined
+  readonly onFailure?: ((failure: Failure, isFile: boolean) => void) | undefined
 }
 
 export interface Failure {
@@ -115,7 +115,7 @@ export class Publisher {
 
   async #handle(item: SourceItem): Promise<void> {
     let next: readonly SourceItem[] = []
-    if (item.type === 'bad') this.#fail(item.place, item.reason)
+    if (item.type === 'bad') this.#fail(item.place, item.reason, item.isFile)
     else if (item.type === 'stored') this.tally.duplicates += item.count
     else if (item.type === 'deleted') this.#failAsDeleted(item.place)
     else if (item.type === 'barrier') next = item.next()
@@ -166,9 +166,9 @@ export class Publisher {
     this.#fail(place, 'it is not stored, because its id belongs to a deleted event')
   }
 
-  #fail(place: string, reason: string): void {
+  #fail(place: string, reason: string, isFile = false): void {
     this.tally.errors += 1
-    this.#ports.onFailure?.({ place, reason })
+    this.#ports.onFailure?.({ place, reason }, isFile)
     if (this.tally.failures.length < FAILURES_KEPT) this.tally.failures.push({ place, reason })
   }
 }

@@ -73,7 +73,7 @@ export async function publish(values: Options): Promise<number> {
     ...PAYLOADS_AS_TEXT,
     // The lines of a file are stored in their order.
     inOrder: (values.lines ?? values.ndjson) !== undefined,
-    onWarning: complaints.warning,
+    ...complaints.options,
     onRetry: (retry) => {
       publisher.tally.retries += 1
       complaints.retrying(retry)
@@ -95,7 +95,7 @@ export async function publish(values: Options): Promise<number> {
     sleep,
     onSend: ({ topic }) => patience.noteTopic(topic),
     onStored: onResponse,
-    onFailure: (failure) => display.fail(failure),
+    onFailure: (failure, isFile) => display.fail(failure, isFile),
   })
   const { tally } = publisher
   const display: Display = new Display(screen, tally, input)

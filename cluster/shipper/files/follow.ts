@@ -107,7 +107,8 @@ export class Follower {
 
   /** One family after the other, so that few files are open. */
   async *#toTheEnd(): Batches {
-    for (const { faults } of this.#watches) yield faults.map((fault) => ({ type: 'bad', ...fault }))
+    for (const { faults } of this.#watches)
+      yield faults.map(({ place, reason }) => ({ type: 'bad', place, reason, isFile: true }))
     for (const { family } of this.#families.values())
       for (const { size } of family.losses.unread.values()) this.#bytes += size
     for (const tails of this.#families.values()) {

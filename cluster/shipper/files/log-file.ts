@@ -6,9 +6,8 @@ import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import path from 'node:path'
 import { TextDecoder } from 'node:util'
 import { crc32 } from 'node:zlib'
-import { CommandError } from '../../commands/common/args.ts'
 import { type Encoding, encodingOf, type Packing } from '../../commands/input/encoding.ts'
-import { explained, textOf } from '../../commands/input/file.ts'
+import { explained, textOf, unreadableFile } from '../../commands/input/file.ts'
 import { firstPartOf, inParts, LineSplitter, type RawLine } from '../../commands/input/lines.ts'
 import { LINE_BYTES_MAX } from '../lines/line.ts'
 import { type FileInfo, infoOf } from './listing.ts'
@@ -32,7 +31,7 @@ export class LogFile {
   changedMs: number | null = null
   #padded = { size: 0, written: 0, looks: 0 }
 
-  /** `name`: for messages. Throws a CommandError if the file cannot be read, or is no text. */
+  /** `name`: for messages. Throws a FileError if the file cannot be read, or is no text. */
   constructor(file: string, name = file) {
     this.name = name
     this.descriptor = -1
@@ -40,7 +39,7 @@ export class LogFile {
       this.descriptor = openSync(file, 'r')
       this.info = infoOf(path.basename(file), fstatSync(this.descriptor, { bigint: true }))
       const encoding = encodingOf(withoutPadding(this.read(0, PAGE_BYTES)), true)!
-      if (typeof encoding === 'object') throw new CommandError(`${name} ${encoding.unreadable}`)
+      if (typeof encoding === 'object') throw unreadableFile(name, encoding)
       this.encoding = encoding
     } catch (error) {
       if (this.descriptor !== -1) this.close()

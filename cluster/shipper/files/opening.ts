@@ -7,7 +7,7 @@ import { SekaliError } from '../../../client/errors.ts'
 import { meaningOf } from '../../../client/sdk/call/failures.ts'
 import { CommandError } from '../../commands/common/args.ts'
 import { NO_TEXT } from '../../commands/input/encoding.ts'
-import { explained } from '../../commands/input/file.ts'
+import { explained, FileError, unreadableFile } from '../../commands/input/file.ts'
 import type { Destination } from '../lines/destination.ts'
 import type { SourceItem } from '../outgoing.ts'
 import { type Head, headOf } from './head.ts'
@@ -21,7 +21,7 @@ const SPARSE_TABLES = ['lastlog', 'faillog', 'tallylog']
 const SPARE_DESCRIPTORS = 16
 
 export async function openLog(match: Match): Promise<{ file: LogFile; head: Head | null }> {
-  const noText = (): Error => new CommandError(`${match.path} ${NO_TEXT.unreadable}`)
+  const noText = (): Error => unreadableFile(match.path, NO_TEXT)
   if (!match.isNamed && SPARSE_TABLES.includes(path.basename(match.realPath))) throw noText()
   requireDescriptors(match)
   const file = new LogFile(match.realPath, match.path)
@@ -42,11 +42,14 @@ function requireDescriptors(match: Match): void {
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
     const advice = descriptorAdvice(code)
-    if (advice) throw new CommandError(`${match.path} cannot be read (${code}). ${advice}`)
+    if (advice) throw new FileError(match.path, `cannot be read (${code}). ${advice}`, code!)
   } finally {
     for (const spare of spares) fs.closeSync(spare)
   }
 }
+
+export const faultOf = (error: unknown): FileError['fault'] | undefined =>
+  error instanceof FileError ? error.fault : (error as NodeJS.ErrnoException).code
 
 /** The cluster has not responded within the deadline. A refusal, such as that of a missing right, is no outage. */
 export const isOutage = (error: unknown): boolean =>
@@ -66,9 +69,9 @@ export function refusalOf(
   const isForAll = error instanceof SekaliError && error.code === 'unauthenticated'
   if (isForAll || !(cause instanceof CommandError) || (isNamed && !destination.hasMany && !mayPass))
     throw cause
-  const reason = cause.message.replace(`${place} `, '')
-  if (isNamed || (isWanted && reason !== NO_TEXT.unreadable))
-    return [{ type: 'bad', place, reason }]
+  const reason = cause instanceof FileError ? cause.reason : cause.message
+  if (isNamed || (isWanted && faultOf(cause) !== 'binary'))
+    return [{ type: 'bad', place, reason, isFile: true }]
   destination.options.tell(`${place} ${reason}, and is skipped`)
   return []
 }

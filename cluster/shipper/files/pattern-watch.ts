@@ -1,4 +1,4 @@
-// The logs that one value of `--lines` matches while it is followed.
+// The logs that one path of the command matches while it is followed.
 //
 // They are remembered, so a restart also finishes a log of which only rotated files are left.
 
@@ -7,7 +7,7 @@ import type { Destination } from '../lines/destination.ts'
 import { Exclusions } from './exclusions.ts'
 import type { RunOptions } from './family.ts'
 import { filesIn } from './listing.ts'
-import { CLOSED, type Match, type Search, search } from './patterns.ts'
+import { type Match, type Search, search } from './patterns.ts'
 import { nameFor, recall, remember, stateDirectory } from './state-files.ts'
 import type { Walk } from './walk.ts'
 
@@ -68,10 +68,9 @@ export class PatternWatch {
     const found = search(this.#pattern, paths, destination.options.exclude, rotatedSinceMs)
     for (const note of found.notes) tell(note)
     this.faults = found.faults
-    for (const { place, reason } of mode === 'follow' ? found.faults : []) {
+    for (const { place, reason, isClosed } of mode === 'follow' ? found.faults : []) {
       // A log is missing for a moment while it is rotated.
-      if (place !== this.#pattern || earlier.length === 0 || reason === CLOSED)
-        tell(`${place} ${reason}`)
+      if (place !== this.#pattern || earlier.length === 0 || isClosed) tell(`${place} ${reason}`)
     }
     const known = new Map(earlier.map((match) => [match.realPath, match]))
     const matches = new Map<string, Match>()

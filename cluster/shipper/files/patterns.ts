@@ -1,4 +1,4 @@
-// Finds the files that the values of `--lines` name: each is a file, a folder or a glob.
+// Finds the files that the paths of the command name: each is a file, a folder or a glob.
 
 import { readlinkSync, realpathSync, statSync } from 'node:fs'
 import path from 'node:path'
@@ -32,7 +32,11 @@ export function kindOf(pattern: string): Kind {
 export interface Search {
   /** Each file once, however many links lead to it. */
   readonly matches: readonly Match[]
-  readonly faults: readonly { readonly place: string; readonly reason: string }[]
+  readonly faults: readonly {
+    readonly place: string
+    readonly reason: string
+    readonly isClosed?: boolean
+  }[]
   readonly notes: readonly string[]
   /** Null if only another search can tell whether this one is outdated. */
   readonly walk: Walk | null
@@ -67,7 +71,11 @@ export function search(
         faults.push({ place: file, reason: 'has a name that is not UTF-8; rename it' })
       // Unless it is a broken link, the file was rotated or deleted in this moment.
       if (isNamed || code !== 'ENOENT' || target !== null)
-        faults.push({ place: isNamed ? pattern : file, reason: `cannot be read (${code})` })
+        faults.push({
+          place: isNamed ? pattern : file,
+          reason: `cannot be read (${code})`,
+          isClosed: code === 'EACCES',
+        })
     }
   }
   for (const match of walk === null ? [] : vanishedLogs(walk, sinceMs, isExcluded))
@@ -83,7 +91,8 @@ export function search(
   )
     faults.push({ place: pattern, reason: 'is left out by --exclude' })
   for (const place of walk?.closed ?? [])
-    if (!isExcluded(place)) faults.push({ place, reason: CLOSED })
+    if (!isExcluded(place))
+      faults.push({ place, reason: 'cannot be read (EACCES)', isClosed: true })
   const notes = [...(walk?.links ?? [])]
     .filter(
       (link) => !isExcluded(link) && !all.some((other) => path.resolve(other).startsWith(link)),
@@ -109,8 +118,6 @@ function* vanishedLogs(
     if (folder !== null) yield { path: log, realPath: path.join(folder, name), isNamed: false }
   }
 }
-
-export const CLOSED = 'cannot be read (EACCES)'
 
 function walkOf(pattern: string): Walk | null {
   const kind = kindOf(pattern)

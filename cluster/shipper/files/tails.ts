@@ -7,7 +7,7 @@ import { BARRIER, type SourceItem } from '../outgoing.ts'
 import { Family, type FamilyOptions } from './family.ts'
 import { judge } from './judge.ts'
 import { byAge, type FileInfo, filesIn, Listing, QUIET_POLL_MS } from './listing.ts'
-import { isOutage, refusalOf } from './opening.ts'
+import { faultOf, isOutage, refusalOf } from './opening.ts'
 import type { Match } from './patterns.ts'
 import { RESEND_MS, Rests } from './rests.ts'
 import type { Shipment } from './shipment.ts'
@@ -26,7 +26,7 @@ const OLD_FILES_AT_ONCE = 32
 export type Batches<Result = void> = AsyncGenerator<readonly SourceItem[], Result>
 
 /** logrotate creates a file first, and then gives it its owner and mode. */
-const isDenied = (error: unknown): boolean => String(error).includes('EACCES')
+const isDenied = (error: unknown): boolean => faultOf(error) === 'EACCES'
 
 const isUnread = ({ hasCaughtUp }: Tail): boolean => !hasCaughtUp
 
@@ -213,7 +213,7 @@ export class Tails {
 
   /** A rotation that is under way explains it. */
   #isPassing(error: unknown, info: FileInfo): boolean {
-    const isUnfinished = / (?:cannot be read \(ENOENT|is damaged or incomplete)/.test(String(error))
+    const isUnfinished = faultOf(error) === 'ENOENT' || faultOf(error) === 'damaged'
     const isNew = isDenied(error) && info.size === 0
     return (isUnfinished || isNew) && !this.family.sightings.isSettled(info)
   }
@@ -302,7 +302,7 @@ export class Tails {
       isWanted: follows || family.matches.has(info.name),
     })
     // Finding the damage again would take a pass over the whole file.
-    const isLasting = / is damaged or incomplete/.test(String(error))
+    const isLasting = faultOf(error) === 'damaged'
     const isNews = this.#rests.afterFault(info, { isLasting, isError: items.length > 0 })
     return isNews ? items : []
   }

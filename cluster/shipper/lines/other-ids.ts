@@ -8,18 +8,20 @@ import type { LineStore } from './stored-lines.ts'
 /** The client may not read, or the node is of the first release, which has no such route. */
 const isLasting = ({ code, status }: SekaliError): boolean => code === 'forbidden' || status === 404
 
-const REFUSAL = /last \S+ (?:40[345]|501) from what is no node/
+const ROUTE_REFUSED: ReadonlySet<number | undefined> = new Set([403, 404, 405, 501])
 
-/** If any try has failed in another way, a node may have been there, and the message says so. */
+const isRefusedByProxy = ({ facts }: SekaliError): boolean => ROUTE_REFUSED.has(facts.proxy?.status)
+
+/** If any try has failed in another way, a node may have been there. */
 const isAlwaysRefused = (error: unknown): boolean =>
-  error instanceof SekaliError && REFUSAL.test(error.message) && !error.message.includes('; before')
+  error instanceof SekaliError && isRefusedByProxy(error) && error.facts.proxy!.isAlways
 
 const SECOND_LOOK_MS = 5_000
 
 /** An ingress without a backend refuses all routes, so its refusal counts only right after a node was reached. */
 export async function refusesLookups(store: LineStore, error: SekaliError): Promise<boolean> {
   if (isLasting(error)) return true
-  if (!REFUSAL.test(error.message) || !(await store.reachesNode())) return false
+  if (!isRefusedByProxy(error) || !(await store.reachesNode())) return false
   return store.positionsOf(['0'], SECOND_LOOK_MS).then(() => false, isAlwaysRefused)
 }
 

@@ -9,11 +9,9 @@ import { asOfRelease, dated, idle, machine, refusing, textOf, waiting } from './
 
 const numbered = (length, from = 0) => Array.from({ length }, (_, n) => dated(`order ${from + n}`))
 const proxyWith =
-  (status, before = '') =>
+  (status, isAlways = true) =>
   () =>
-    Promise.reject(
-      new SekaliError('unreachable', `last http://proxy: ${status} from what is no node${before}`),
-    )
+    Promise.reject(new SekaliError('unreachable', 'on purpose', { proxy: { status, isAlways } }))
 
 describe.each([false, true])('if the first command is ship: %s', (isShip) => {
   const first = { isShip }
@@ -323,7 +321,7 @@ test('the 404 of a wrong address beside a node that stalls doubles nothing', asy
   const { write, publish } = machine()
   write(dated('one'))
   await publish({ isShip: true })
-  const seen = proxyWith(404, '; before, http://n1: no answer in time')
+  const seen = proxyWith(404, false)
 
   expect(await publish({ parse: false, through: { seen } })).toMatchObject({
     accepted: 0,

@@ -48,7 +48,9 @@ test('a publish goes to the new leader soon after the election', async () => {
   const published = await world.drive(sekali.publish(eventNumber(1)))
 
   expect(published).toMatchObject({ outcome: 'duplicate', maybeOwn: true })
-  expect(retries).toEqual([{ url: A, reason: 'another node leads now', open: true, pauseMs: 0 }])
+  expect(retries).toEqual([
+    { url: A, reason: 'another node leads now', open: true, pauseMs: 0, cause: expect.any(Error) },
+  ])
   expect(world.asked.at(-1)).toMatchObject({ url: C })
   expect(world.nowMs).toBeGreaterThanOrEqual(800)
   expect(world.nowMs).toBeLessThanOrEqual(880)

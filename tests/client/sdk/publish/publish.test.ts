@@ -266,7 +266,13 @@ describe('time', () => {
     await world.failure(world.client({ onRetry: (retry) => retries.push(retry) }).publish(EVENT))
 
     expect(world.asked.map(({ atMs }) => atMs)).toEqual([0, 3_000, 9_000, 21_000])
-    expect(retries[0]).toEqual({ url: A, reason: 'no answer in time', open: true, pauseMs: 0 })
+    expect(retries[0]).toEqual({
+      url: A,
+      reason: 'no answer in time',
+      open: true,
+      pauseMs: 0,
+      cause: expect.objectContaining({ name: 'TimeoutError' }),
+    })
   })
 
   test.each([

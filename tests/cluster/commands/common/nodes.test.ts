@@ -1,6 +1,7 @@
 // Which nodes a command asks, and what it says if they fail.
 
 import { afterEach, expect, test, vi } from 'vitest'
+import { SekaliError } from '../../../../client/errors.ts'
 import { addressOf, Complaints, shardsOf } from '../../../../cluster/commands/common/nodes.ts'
 
 const [A, B, C] = ['http://a:1', 'http://b:1', 'http://c:1'] as const
@@ -25,13 +26,13 @@ function complaintsOf(...steps) {
   for (const url of steps) {
     if (typeof url === 'number') nowMs += 1_000 * url
     else if (url === 'stored') complaints.succeeded()
-    else complaints.retrying({ url: url.url ?? url, reason: url.reason ?? 'refused' })
+    else complaints.retrying({ url: url.url ?? url, reason: 'failed', cause: url.cause })
   }
   return told
 }
 
 const OUTAGE = [A, B, 'No node answers']
-const TIMEOUTS = [A, B].map((url) => ({ url, reason: 'no answer in time' }))
+const TIMEOUTS = [A, B].map((url) => ({ url, cause: new DOMException('', 'TimeoutError') }))
 
 test('each outage is reported once', () => {
   expect(complaintsOf(A, B, A, B, 'stored', A, B, A)).toEqual([...OUTAGE, ...OUTAGE])
@@ -50,15 +51,15 @@ test('of the warnings of the client, only that of an outage which was just told 
   const told = []
   let nowMs = 0
   const tell = (text) => told.push(text)
-  const { onRetry, onWarning } = new Complaints([A, B], tell, () => nowMs).options
+  const { onRetry, onWarning, onOutage } = new Complaints([A, B], tell, () => nowMs).options
   const [outage, end] = ['the client cannot work, and keeps trying', 'the client works again']
 
   onRetry({ url: A, reason: 'refused' })
   nowMs = 12_000
-  onWarning(outage)
+  onOutage(outage)
   onWarning(end)
   nowMs = 72_000
-  onWarning(outage)
+  onOutage(outage)
 
   expect(told).toEqual([`${A}: refused`, end, outage])
 })
@@ -88,7 +89,11 @@ test('nodes that refuse are not said to be down until they are', () => {
   const told = []
   const complaints = new Complaints([A], (text) => told.push(text))
 
-  complaints.retrying({ url: A, reason: 'disk_full: no space' })
+  complaints.retrying({
+    url: A,
+    reason: 'disk_full: no space',
+    cause: new SekaliError('disk_full', 'no space'),
+  })
 
   expect(told).toEqual([`${A}: disk_full: no space`])
   complaints.retrying({ url: A, reason: 'connection refused' })
