@@ -6,7 +6,7 @@
 //
 // An option with a value is ['VALUE', 'help']. An option without a value is only its help text.
 // With 'many' as its third item, an option may be repeated, and its value is a list.
-// An option with an empty help text is deprecated: it is accepted, but not shown.
+// `refused` has options that users may expect, each with what to do instead.
 //
 // `operand` names the option whose value can be written alone, or several options in their order:
 // `sekali tail orders` means `sekali tail --topic orders`. One with 'many' takes all remaining values.
@@ -76,19 +76,21 @@ export const COMMANDS = /** @type {const} */ ({
     },
   },
   publish: {
-    summary: 'publishes events: made-up ones, the lines of files, NDJSON or CSV',
-    operand: 'lines',
+    summary:
+      'publishes events: made-up ones, or those of one file or pipe with lines, NDJSON or CSV',
+    operand: 'file',
     options: {
+      file: [
+        'FILE|-',
+        'a log, or with --csv a table; it is refused if it may be something else',
+        'many',
+      ],
       events: ['N', 'how many made-up events (1000)'],
       duplicate: ['SHARE', 'share of repeats among them, 0 to 1 (0.2; or DUP_RATE)'],
       topics: ['N|A,B,…', 'how many topics, or their names (8; or TOPIC)'],
       sources: ['N', 'how many sources (50)'],
       seed: ['N', 'the same seed gives the same events (random)'],
-      lines: [
-        'FILE|-',
-        'publish log files, one event per line; also a folder or a quoted glob; may be repeated',
-        'many',
-      ],
+      lines: ['FILE|-', 'publish one event per line, whatever the lines look like', 'many'],
       parse: 'with --lines: take time, level and fields from each line, and join stack traces',
       zone: [
         'ZONE',
@@ -99,7 +101,6 @@ export const COMMANDS = /** @type {const} */ ({
         "with --parse: the format of the times, such as '%d/%m/%Y %H:%M:%S'",
       ],
       'dry-run': 'with --parse: show the first records, and publish nothing',
-      follow: 'with --lines FILE: continue when files grow, are rotated or appear',
       complete: 'with --lines FILE: publish the last line, too, if it has no newline',
       emptied:
         'with --lines FILE: store the lines again, because the file was emptied and refilled with identical lines',
@@ -117,15 +118,17 @@ export const COMMANDS = /** @type {const} */ ({
       'id-column': ['NAME', 'with --csv: the column that has the id of each event'],
       nodes: NODES,
       rate: ['N', 'events per second (as many as possible; or RATE_PER_SEC)'],
-      deadline: [
-        'SECONDS',
-        'how long to retry an event before giving up (30; with --follow, a day)',
-      ],
+      deadline: ['SECONDS', 'how long to retry an event before giving up (30)'],
       ledger: ['FILE', 'record each publish and its response, for `sekali check`'],
-      url: ['URL,…', ''], // the same as --nodes
-      batch: ['N', ''], // the client now chooses the size and the number of requests
-      concurrency: ['N', ''],
     },
+    refused: {
+      follow:
+        'stop any `publish --follow`, and give its paths to `sekali ship`, which continues where that has stopped',
+      url: 'use --nodes',
+      batch: 'leave it out, because the client chooses the size of requests',
+      concurrency: 'leave it out, because the client chooses the number of requests',
+    },
+    notes: 'For several logs, folders and globs, and to follow them, use `sekali ship`.',
   },
   ship: {
     summary: 'follows log files, and stores each record once with its time, level and fields',
@@ -155,9 +158,7 @@ export const COMMANDS = /** @type {const} */ ({
       rate: ['N', 'events per second (as many as possible; or RATE_PER_SEC)'],
       deadline: ['SECONDS', 'how long to retry an event before giving up (a day; with --once, 30)'],
     },
-    notes:
-      'If the nodes require tokens, it needs the rights publish and read.\n' +
-      'If `publish --follow` is reading the same files, stop that first, or their lines are stored twice.',
+    notes: 'If the nodes require tokens, it needs the rights publish and read.',
   },
   tail: {
     summary: 'shows new events, one line each, until Ctrl-C',
@@ -575,6 +576,7 @@ export const COMMANDS = /** @type {const} */ ({
  *   readonly summary: string
  *   readonly options: Readonly<Record<string, Option>>
  *   readonly operand?: string | readonly string[]
+ *   readonly refused?: Readonly<Record<string, string>>
  *   readonly notes?: string
  * }} Command
  */
@@ -585,8 +587,7 @@ export const COMMANDS = /** @type {const} */ ({
  */
 export function helpText(name, { summary, options, operand, notes }) {
   const operands = operand === undefined ? [] : [operand].flat()
-  const shown = Object.entries(options).filter(([, described]) => described[1] !== '')
-  const rows = shown.map(([option, described]) => {
+  const rows = Object.entries(options).map(([option, described]) => {
     if (typeof described === 'string') return [`--${option}`, described]
     const [value, help] = described
     return [operands.includes(option) ? `[--${option}] ${value}` : `--${option} ${value}`, help]

@@ -21,7 +21,7 @@ export const NODE_FLAGS = [
   '--expose-gc',
 ]
 
-/** `publish --follow` runs on every machine, and its heap is small. By default, V8 would take 200 MB for garbage. */
+/** `ship` runs on every machine, and its heap is small. By default, V8 would take 200 MB for garbage. */
 export const FOLLOWER_FLAGS = [
   '--max-semi-space-size=2',
   '--heap-growing-percent=20',

@@ -33,10 +33,7 @@ if (name === undefined || name === '--help' || name === '-h' || name === 'help')
 } else {
   await orExplain(() => setUp())
   if (name === 'node' && parameters.length === 0) restartWithNodeFlags()
-  const follows =
-    name === 'ship'
-      ? !parameters.includes('--once')
-      : name === 'publish' && parameters.includes('--follow')
+  const follows = name === 'ship' && !parameters.includes('--once')
   if (follows && !IS_WINDOWS) restartWithNodeFlags(FOLLOWER_FLAGS)
   // Node.js keeps what it has compiled, so the next command starts in half the time.
   module.enableCompileCache()

@@ -1,7 +1,8 @@
-// `sekali publish`: publishes made-up events, the lines of files, NDJSON or CSV. Each event has an id,
+// `sekali publish`: publishes made-up events, the lines of a log, NDJSON or CSV. Each event has an id,
 // so it is stored once, even if you run the command again.
 
 import { runCommand } from './common/args.ts'
+import { oneInput } from './publish/one-input.ts'
 import { publish } from './publish/run.ts'
 
-await runCommand('publish', publish)
+await runCommand('publish', async (values) => publish({ ...values, lines: await oneInput(values) }))

@@ -1,4 +1,4 @@
-// `sekali ship`: follows and parses log files. It is `publish --lines --parse --follow`, with ids that take less disk.
+// `sekali ship`: follows and parses log files.
 
 import { COMMANDS } from '../commands.mjs'
 import { kindOf } from '../shipper/files/patterns.ts'

@@ -54,7 +54,7 @@ async function buildProgram(): Promise<void> {
   await bundle(
     [
       ...[...commands, 'common/starter'].map((name) => `cluster/commands/${name}.ts`),
-      ...['cluster/publish.ts', 'cluster/testing.ts'],
+      'cluster/testing.ts',
       ...['node/healthcheck.ts', ...nodeEntries()],
     ],
     PROGRAM,

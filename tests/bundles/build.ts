@@ -43,6 +43,6 @@ const bundles = Object.fromEntries([
   ...names.map((name) => [sourceOf(name), path.join(directory, `${name}.mjs`)]),
   [path.join(ROOT, 'node', 'main.ts'), nodeProgram()],
 ])
-const launchers = ['sekali.mjs', 'publish.ts'].map((file) => path.join(ROOT, 'cluster', file))
-writeFileSync(path.join(directory, 'programs.json'), JSON.stringify({ bundles, launchers }))
+const launcher = path.join(ROOT, 'cluster', 'sekali.mjs')
+writeFileSync(path.join(directory, 'programs.json'), JSON.stringify({ bundles, launcher }))
 copyFileSync(path.join(import.meta.dirname, 'preload.cjs'), path.join(directory, 'preload.cjs'))

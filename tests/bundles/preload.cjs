@@ -3,12 +3,12 @@
 
 const { registerHooks } = require('node:module')
 const { pathToFileURL } = require('node:url')
-const { bundles, launchers } = require('./programs.json')
+const { bundles, launcher } = require('./programs.json')
 
 const urlOf = (file) => pathToFileURL(file).href
 const program = process.argv[1]
 
-if (Object.hasOwn(bundles, program) || launchers.includes(program)) {
+if (Object.hasOwn(bundles, program) || program === launcher) {
   const urls = new Map(Object.entries(bundles).map((files) => files.map(urlOf)))
   const hooks = registerHooks({
     resolve(specifier, context, nextResolve) {

@@ -112,7 +112,7 @@ describe('a cluster of three processes', () => {
 
   test('is published to by command: the second time, everything is a duplicate', async () => {
     const parameters = [
-      path.join(COMMANDS, '..', 'publish.ts'),
+      path.join(COMMANDS, 'publish.ts'),
       ...['--nodes', cluster.urls.join(','), '--events', '500', '--duplicate', '0', '--seed', '7'],
     ]
 

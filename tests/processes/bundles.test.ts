@@ -16,14 +16,13 @@ beforeAll(() => {
   const programs = JSON.parse(readFileSync(inBundles('programs.json'), 'utf8'))
   programs.bundles[path.join(ROOT, 'node/main.ts')] = inBundles('node.mjs')
   writeFileSync(inBundles('programs.json'), JSON.stringify(programs))
-  for (const name of ['node', 'publish', 'tail'])
+  for (const name of ['node', 'tail'])
     writeFileSync(inBundles(`${name}.mjs`), `console.log('the bundle of ${name}')`)
 })
 
 test.each([
   ['cluster/sekali.mjs tail', 'tail'],
   ['cluster/commands/tail.ts', 'tail'],
-  ['cluster/publish.ts', 'publish'],
   ['cluster/sekali.mjs node', 'node'],
   ['node/main.ts', 'node'],
 ])('`node %s` loads the bundle of %s', (words, name) => {

@@ -72,15 +72,8 @@ beforeAll(async () => {
     mkdirSync(folder, { recursive: true })
     for (const { file, records, textOf } of files)
       writeFileSync(file, `${records.map(textOf).join('\n')}\n`)
-    const options = [
-      '--lines',
-      folder,
-      '--parse',
-      '--topic',
-      'files',
-      ...(zone ? ['--zone', zone] : []),
-    ]
-    await promisify(execFile)(process.execPath, [SEKALI, 'publish', ...options], { env })
+    const options = [folder, '--once', '--topic', 'files', ...(zone ? ['--zone', zone] : [])]
+    await promisify(execFile)(process.execPath, [SEKALI, 'ship', ...options], { env })
   }
 })
 

@@ -22,18 +22,27 @@ const TOPIC = 'shipped.followed'
 const LINES_AT_ONCE = 150
 const PATIENCE_MS = 120_000
 
+interface Run {
+  readonly words: readonly string[]
+  readonly signal: NodeJS.Signals
+}
+
+/** It is stopped as a service manager would stop it, so it saves its checkpoints. */
+const SHIP: Run = { words: ['ship'], signal: 'SIGTERM' }
+
 export interface Takeover {
   readonly written: number
   readonly stored: number
   readonly distinct: number
 }
 
-/** `before` and `after` are checkouts. Between their runs, each log grows, and two are rotated. */
+/** `before` and `after` are checkouts. Between their runs, each log grows, and two are rotated. `first`: the run of `before`. */
 export async function takeOver(
   url: string,
   before: string,
   after: string,
   directory: string,
+  first: Run = SHIP,
 ): Promise<Takeover> {
   const home = mkdtempSync(path.join(directory, 'follower-'))
   const log = (name: string): string => path.join(home, 'logs', name)
@@ -53,7 +62,7 @@ export async function takeOver(
 
   mkdirSync(log('.'))
   writeToEach()
-  await follow(url, before, home, hasAll)
+  await follow(url, before, home, hasAll, first)
 
   writeToEach()
   renameSync(log('renamed.log'), log('renamed.log.1'))
@@ -61,7 +70,7 @@ export async function takeOver(
   writeFileSync(log('copied.log.1.gz'), gzipSync(readFileSync(log('copied.log'))))
   truncateSync(log('copied.log'))
   writeToEach()
-  await follow(url, after, home, hasAll)
+  await follow(url, after, home, hasAll, SHIP)
 
   const lines = await stored()
   return { written, stored: lines.length, distinct: new Set(lines).size }
@@ -72,17 +81,17 @@ function lineOf(number: number): string {
   return `time=${time} level=error msg="payment ${number} failed"\n`
 }
 
-/** Stops the command as a service manager would, so that it saves its checkpoints. */
 async function follow(
   url: string,
   code: string,
   home: string,
   isDone: () => Promise<boolean>,
+  { words, signal }: Run,
 ): Promise<void> {
   const env = { ...process.env, SEKALI_SETUP: '1', SEKALI_NODES: url, XDG_STATE_HOME: home }
   const command = [
     path.join(code, 'cluster/sekali.mjs'),
-    'ship',
+    ...words,
     path.join(home, 'logs'),
     '--topic',
     TOPIC,
@@ -99,7 +108,7 @@ async function follow(
       await sleep(200)
     }
   } finally {
-    child.kill('SIGTERM')
+    child.kill(signal)
     await ended
   }
 }

@@ -34,9 +34,10 @@ export class CommandError extends Error {
  * not know an option.
  */
 export function parseCommand<Options extends Command['options']>(
-  { options, operand }: Command & { readonly options: Options },
+  { options, operand, refused = {} }: Command & { readonly options: Options },
   parameters: readonly string[],
 ): Values<Options> | null {
+  refuseOptions(refused, parameters)
   const operands = operand === undefined ? [] : [operand].flat()
   const types: Record<string, { type: 'boolean' | 'string'; short?: string; multiple?: boolean }> =
     {
@@ -85,6 +86,12 @@ export function parseCommand<Options extends Command['options']>(
     return [name, typeOf(option) === 'boolean' ? given[name] === true : given[name]]
   })
   return Object.fromEntries(values)
+}
+
+function refuseOptions(refused: NonNullable<Command['refused']>, args: readonly string[]): void {
+  const { values } = parseArgs({ args: [...args], strict: false })
+  for (const [name, advice] of Object.entries(refused))
+    if (name in values) throw new UsageError(`there is no option --${name}; ${advice}`)
 }
 
 /** To let the last value win would drop the others in silence. */

@@ -1,13 +1,12 @@
 // Recognises a file of events or a table among the files that are published as logs.
-//
-// This only gives advice. A log may look like either, and the program that publishes it must go on working.
 
 import { JsonValues } from './json-values.ts'
 import { isJson, jsonOf } from './records.ts'
 
-const AS_LOG = 'but each line is published as a line of a log'
-const LOOKS_LIKE_EVENTS = `this looks like a file of events, ${AS_LOG}. To publish the events, use \`sekali publish --ndjson FILE\``
-export const LOOKS_LIKE_CSV = `this looks like CSV, ${AS_LOG}. To publish its rows as events, use \`sekali publish FILE --csv --topic NAME --id-column NAME\``
+export const OPTIONS_FOR = {
+  events: '--ndjson FILE',
+  table: '--csv --topic NAME --id-column NAME',
+}
 
 /** So many lines may stand before the first event or the header, such as a title or the output of npm. */
 const LEADING_LINES = 5
@@ -16,20 +15,24 @@ const EVENT_FIELDS = new Set([
   ...['topic', 'event_id', 'timestamp', 'source', 'payload', 'run_at', 'delay_sec'],
   ...['position', 'received_at', 'cloudevent', 'place'],
 ])
+/** The body of a publish, or a page of events. */
+const ENVELOPE = /^\s*\{\s*"events"\s*:\s*\[\s*\{/
 const COLUMN_NAME = /^[\p{L}_#][\p{L}\p{N}_ .()/%#$€-]{0,63}$/u
 
 /** `lines`: the first ones of a file. Null if they may well be a log. */
-export function otherFormatAdvice(lines: readonly { readonly text: string }[]): string | null {
-  const texts = lines.slice(0, SAMPLED_LINES).map(({ text }) => text)
-  if (hasEvents(texts)) return LOOKS_LIKE_EVENTS
-  return isTable(texts.join('\n')) ? LOOKS_LIKE_CSV : null
+export function otherFormatOf(lines: readonly string[]): 'events' | 'table' | null {
+  const texts = lines.slice(0, SAMPLED_LINES)
+  if (hasEvents(texts)) return 'events'
+  return isTable(texts.join('\n')) ? 'table' : null
 }
 
 /** A JSON log may have a topic and an event_id, too, but it has other fields beside them. */
 function hasEvents(texts: readonly string[]): boolean {
   const start = texts.slice(0, LEADING_LINES).findIndex((text) => /^[{[]/.test(text.trimStart()))
   if (start === -1) return false
-  const bytes = Buffer.from(`${texts.slice(start).join('\n')}\n`)
+  const json = `${texts.slice(start).join('\n')}\n`
+  if (ENVELOPE.test(json)) return true
+  const bytes = Buffer.from(json)
   const [first] = new JsonValues(bytes.length).push(bytes)
   if (first === undefined || !isJson(jsonOf(first))) return false
   const fields = Object.keys(JSON.parse(jsonOf(first)) ?? {})

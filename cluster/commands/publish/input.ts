@@ -1,4 +1,4 @@
-// Opens the input of `sekali publish`: the lines of files or a stream, or events as JSON or CSV.
+// Opens the input of `sekali publish` or `sekali ship`: the lines of files or a stream, or events as JSON or CSV.
 //
 // It also says how much has been read, and ends early when the user wants to stop.
 
@@ -15,7 +15,6 @@ import type { Source, SourceItem } from '../../shipper/outgoing.ts'
 import { CommandError, UsageError } from '../common/args.ts'
 import type { StopWish } from '../common/signals.ts'
 import { openInput } from '../input/file.ts'
-import { LOOKS_LIKE_CSV } from '../input/not-a-log.ts'
 import type { CsvOptions } from './csv-events.ts'
 import { ndjsonEvents } from './ndjson-events.ts'
 
@@ -34,6 +33,7 @@ export interface Input {
 
 /** Its `paths` may also be one stream. */
 export interface LinesWanted extends Omit<RunOptions, 'nowMs' | 'startedMs' | 'mode'> {
+  /** Only for `ship`. */
   readonly follow: boolean
   /** It leaves no trace. */
   readonly isDryRun?: boolean
@@ -54,12 +54,10 @@ export async function lineInput(
   stop: StopWish,
 ): Promise<Input> {
   const { paths, follow, times, clock = CLOCK } = wanted
-  const kinds = paths.map(kindOf)
-  const hasMany = paths.length > 1 || kinds[0] === 'folder' || kinds[0] === 'glob'
+  const kind = kindOf(paths[0]!)
+  const hasMany = paths.length > 1 || kind === 'folder' || kind === 'glob'
   if (hasMany && options.fileId !== null)
     throw new UsageError('--file-id names one file, so it needs one FILE')
-  if (hasMany && kinds.includes('stream'))
-    throw new UsageError('standard input or a pipe must be the only --lines')
   const isStateless = wanted.isDryRun || (!follow && options.fileId !== null)
   const state = isStateless ? 'unused' : undefined
   const tell = eachOnce(options.tell)
@@ -67,10 +65,8 @@ export async function lineInput(
   const input = { events: null, notes: () => destination.findings.summary(times !== undefined) }
 
   const only = hasMany ? null : await openInput(paths[0]!, stop.asked)
-  // The content of a table with one column does not give it away.
-  if (!hasMany && /\.[ct]sv(?:\.gz|\.zst)?$/i.test(paths[0]!)) tell(LOOKS_LIKE_CSV)
   // The files of /proc have the size 0, and a here-document has no name.
-  if (only !== null && (kinds[0] === 'stream' || (!follow && isVirtual(paths[0]!)))) {
+  if (only !== null && (kind === 'stream' || (!follow && isVirtual(paths[0]!)))) {
     return { ...input, source: itemsOf(streamEvents(only, destination), stop), share: only.share }
   }
   await only?.close()

@@ -15,7 +15,14 @@ export class Patience {
   #topic: string | undefined
   #hasManyTopics = false
 
-  constructor({ lines, ndjson, follow }: ValuesOf<'publish'>, stop: StopWish) {
+  constructor(
+    {
+      lines,
+      ndjson,
+      follow = false,
+    }: Pick<ValuesOf<'publish'>, 'lines' | 'ndjson'> & { readonly follow?: boolean },
+    stop: StopWish,
+  ) {
     this.#follows = follow
     this.#stop = stop
     this.#holdsEvents = [lines ?? ndjson ?? []].flat().some((path) => kindOf(path) === 'stream')

@@ -41,11 +41,12 @@ const UNCOMPARED =
 const DELETED =
   'of the duplicates are not stored, because their ids belong to deleted events. To store them, use another topic or other ids'
 
-export type Options = ValuesOf<'publish'> & Pick<DestinationOptions, 'isShip' | 'exclude'>
+export type Options = ValuesOf<'publish'> &
+  Pick<DestinationOptions, 'isShip' | 'exclude'> & { readonly follow?: boolean }
 
 export async function publish(values: Options): Promise<number> {
   const { env } = process
-  const shards = shardsOf(values.nodes ?? oldUrls(values, env))
+  const shards = shardsOf(values.nodes ?? targetUrls(env))
   const rate = rateOf(values, env)
   tuneHeap(values)
   const deadlineS = deadlineOf(values)
@@ -114,9 +115,9 @@ export async function publish(values: Options): Promise<number> {
   return stop.isAsked() && !values.follow ? INTERRUPTED : 0
 }
 
-/** A follower of logs outlives the retention of its lines, so for it a deleted line is a shipped one. */
-function portsFor({ ndjson, lines, isShip, follow }: Options): Ports {
-  const mustStoreAll = (ndjson ?? lines) !== undefined && !isShip && !follow
+/** `ship` outlives the retention of its lines, so for it a deleted line is a shipped one. */
+function portsFor({ ndjson, lines, isShip }: Options): Ports {
+  const mustStoreAll = (ndjson ?? lines) !== undefined && !isShip
   return systemPorts({ prefer: mustStoreAll ? PREFER_FORGOTTEN : undefined })
 }
 
@@ -131,7 +132,7 @@ function notesOnDuplicates({ uncompared, deleted }: Tally, isImport: boolean): s
 export async function listFiles(values: Options): Promise<number> {
   const { env } = process
   const { lines, complete, emptied } = values
-  const nodes = shardsOf(values.nodes ?? oldUrls(values, env)).join(';')
+  const nodes = shardsOf(values.nodes ?? targetUrls(env)).join(';')
   const rows = await verdictsOf(
     { paths: [...new Set(lines)], complete, emptied, startedMs: Date.now(), nowMs: Date.now },
     { ...destinationOf(values, env), nodes },
@@ -180,10 +181,9 @@ function endInTime(): void {
   setTimeout(end, 1_000 * DEADLINE_S).unref()
 }
 
-/** The first release had these names, and the URLs could end with the path of the request. */
-function oldUrls({ url }: Options, env: NodeJS.ProcessEnv): string | undefined {
-  const urls = url ?? (env.SEKALI_NODES ? undefined : env.TARGET_URL)
-  return urls?.replaceAll(/\/publish(?=,|$)/g, '')
+/** Unlike SEKALI_NODES, its URLs may end with the path of the request. */
+function targetUrls(env: NodeJS.ProcessEnv): string | undefined {
+  return env.SEKALI_NODES ? undefined : env.TARGET_URL?.replaceAll(/\/publish(?=,|$)/g, '')
 }
 
 async function openInput(
@@ -203,7 +203,7 @@ async function openInput(
       throw new UsageError('--csv needs --id-column NAME, the column that identifies a row')
     return csvInput(values.lines[0]!, { topic, source, idColumn, tell: cluster.tell }, stop)
   }
-  const { lines, follow, complete, emptied } = values
+  const { lines, follow = false, complete, emptied } = values
   const parsing = { isDryRun: values['dry-run'], times: values.parse ? timesOf(values) : undefined }
   return lineInput(
     { paths: [...new Set(lines)], follow, complete, emptied, ...parsing },
@@ -251,9 +251,6 @@ function syntheticInput(values: Options, env: NodeJS.ProcessEnv, stop: StopWish)
 
 /** If an option would have no effect, it is refused and not ignored. */
 function refuseMixture(values: Options): void {
-  if (values.lines !== undefined && values.ndjson !== undefined) {
-    throw new UsageError('use either --lines or --ndjson')
-  }
   refuseCsvMixture(values)
   const forLines = ['topic', 'source', 'file-id'] as const
   const forSynthetic = ['events', 'duplicate', 'topics', 'sources', 'seed'] as const
@@ -270,16 +267,11 @@ function refuseMixture(values: Options): void {
   if (values.parse && values.lines === undefined) throw new UsageError('--parse needs --lines')
   const forParse = (['zone', 'time-format', 'dry-run'] as const).find((name) => values[name])
   if (forParse !== undefined && !values.parse) throw new UsageError(`--${forParse} needs --parse`)
-  if (values['dry-run'] && values.follow) throw new UsageError('use either --dry-run or --follow')
-  if (values.follow && (values.lines === undefined || values.lines.includes('-'))) {
-    throw new UsageError('--follow needs --lines FILE')
-  }
   if (values.emptied && (values.lines ?? ['-']).includes('-')) {
     throw new UsageError('--emptied needs --lines FILE')
   }
-  if (values.complete && (values.lines === undefined || values.follow)) {
-    throw new UsageError('--complete needs --lines FILE, without --follow')
-  }
+  if (values.complete && values.lines === undefined)
+    throw new UsageError('--complete needs --lines FILE')
 }
 
 function refuseCsvMixture(values: Options): void {
@@ -287,14 +279,13 @@ function refuseCsvMixture(values: Options): void {
     if (values['id-column'] !== undefined) throw new UsageError('--id-column needs --csv')
     return
   }
-  if (values.lines?.length !== 1)
+  if (values.lines === undefined)
     throw new UsageError('--csv needs one FILE, or - for standard input')
   const forLogs = [
     'parse',
     'zone',
     'time-format',
     'dry-run',
-    'follow',
     'complete',
     'emptied',
     'file-id',

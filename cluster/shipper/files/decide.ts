@@ -5,7 +5,7 @@
 // the whole file. So a doubtful copy counts as one, with a warning.
 
 import type { Checkpoint } from '../lines/line-events.ts'
-import { areAlike, beginsWith, type Entry } from './entry.ts'
+import { areAlike, beginsWith, type Entry, SCOPE } from './entry.ts'
 import type { Head } from './head.ts'
 import type { FileInfo } from './listing.ts'
 import type { FirstLife } from './lives.ts'
@@ -14,16 +14,11 @@ import type { OldFollower } from './old-follower.ts'
 import type { Registry } from './registry.ts'
 import type { WARNINGS } from './warnings.ts'
 
-/**
- * `once` stops at the present end of each file. `matched` does so too, but reads only what the paths match now,
- * and resumes at no checkpoint.
- */
-export type Mode = 'follow' | 'once' | 'matched'
-
 /** What the family knows of a file without opening it. */
 export interface Listed {
   readonly info: FileInfo
-  readonly mode: Mode
+  /** Otherwise the run stops at the present end of each file. */
+  readonly follows: boolean
   /** The names that the paths match, and the entries of those logs. */
   readonly logs: { has(name: string): boolean }
   readonly entries: readonly Entry[]
@@ -115,7 +110,7 @@ export function decideUnopened(file: Listed): Verdict | undefined {
   if (own?.status === 'skipped' && own.version === version && !logs.has(name))
     return { action: 'old' }
   // An archive can only be opened when it is whole.
-  const isPacking = isArchive && file.mode === 'follow' && file.activity === 'copying'
+  const isPacking = isArchive && file.follows && file.activity === 'copying'
   if (isPacking && files.some((other) => other.name === unpacked)) return { action: 'later' }
   if (own !== undefined || file.formerLog !== undefined) return undefined
 
@@ -129,8 +124,7 @@ export function decideUnopened(file: Listed): Verdict | undefined {
 }
 
 export function decide(file: Observed): Verdict {
-  const { info, head, own, logs, activity } = file
-  const follows = file.mode === 'follow'
+  const { info, head, own, logs, activity, follows } = file
   const log = logOf(file)
   const isUnchanged = own?.place === 'family' && own.entry.version === info.version
   const isDone = isUnchanged && own.entry.status === 'finished' && own.standing !== 'lacking'
@@ -158,7 +152,7 @@ type Read = Extract<Verdict, Reading>
 
 /** Undefined if the file is not known to have the lines of a followed log. */
 function readingOf(file: Observed, log?: string, original?: Saved): Read | undefined {
-  const { info, own, logs, mode } = file
+  const { info, own, logs, follows } = file
   const isMatched = logs.has(info.name)
   const saved = original ?? own
   if (saved?.standing === 'doubtful' && !saved.entry.checkpoint && !isMatched && log !== undefined)
@@ -170,14 +164,14 @@ function readingOf(file: Observed, log?: string, original?: Saved): Read | undef
       action: entry.status === 'skipped' && !isMatched ? 'history' : 'read',
       log: place === 'family' ? entry.log : (log ?? info.name),
       original,
-      ...startOf(original, mode),
+      ...startOf(original, follows),
       ...(isEdited && { warning: 'edited' }),
     }
   }
   if (own && (log !== undefined || logs.has(own.entry.log))) {
     const isUnsent = own.entry.status === 'skipped' || own.place !== 'family'
     const action = isUnsent && isHistory(file) ? 'history' : 'read'
-    return { action, log: log ?? info.name, ...startOf(own, mode) }
+    return { action, log: log ?? info.name, ...startOf(own, follows) }
   }
   if (log === undefined) return undefined
   return { action: isHistory(file) ? 'history' : 'read', log, ...asNew(file, log) }
@@ -200,12 +194,20 @@ function asForeign(file: Listed): Verdict {
 const isHistory = ({ isOld, logs, info, formerLog }: Listed): boolean =>
   isOld && !logs.has(info.name) && formerLog === undefined
 
-/** A single run looks up every line, and so fills any gap, unless that would bring expired lines back. */
-function startOf({ entry, standing }: Saved, mode: Mode) {
+/**
+ * A single run looks up every line, and so fills any gap, unless that would bring expired lines back. So does a
+ * follower that takes over a checkpoint of another scope.
+ */
+function startOf({ entry, standing }: Saved, follows: boolean) {
   if (standing === 'lacking') return { warning: 'lacking' } as const
   if (standing === 'doubtful')
     return { from: entry.checkpoint, warning: entry.checkpoint ? 'resumed' : 'expired' } as const
-  return { from: mode === 'follow' || standing === 'expiring' ? entry.checkpoint : undefined }
+  return {
+    from:
+      (follows && entry.checkpoint?.scope === SCOPE) || standing === 'expiring'
+        ? entry.checkpoint
+        : undefined,
+  }
 }
 
 /** No entry explains the file. The state of release 0.4.1 has none, but may know its inode. */
@@ -222,7 +224,7 @@ function asNew(file: Observed, log: string): Partial<Read> {
     return { warning: 'edited' }
   if (file.isLikeOtherLog) return { warning: 'maybeNew' }
   const looksRotated = logName(name) !== name || (keyOfLog !== undefined && keyOfLog !== info.key)
-  const mayBeStored = file.mode !== 'matched' && file.hadEvents && file.isOld && file.logs.has(name)
+  const mayBeStored = file.hadEvents && file.isOld && file.logs.has(name)
   return looksRotated && mayBeStored ? { warning: 'unremembered' } : {}
 }
 
@@ -231,7 +233,7 @@ function logOf({ info: { name, key }, logs, entries, old, ...file }: Listed): st
   const [log, unpacked] = [logName(name), unpackedName(name)]
   if (logs.has(log)) return log
   if (logs.has(name))
-    return file.mode !== 'follow' && file.files.some((one) => one.name === log) ? log : unpacked
+    return !file.follows && file.files.some((one) => one.name === log) ? log : unpacked
   if (logs.has(unpacked)) return unpacked
   const pattern = patternOf(name)
   const rotated = entries.find(

@@ -4,6 +4,12 @@ import type { Checkpoint } from '../lines/line-events.ts'
 import type { Head } from './head.ts'
 import type { FileInfo } from './listing.ts'
 
+/**
+ * Of the checkpoints that are made today. State directories also have those of `publish --follow`, which ran
+ * without parsing, or without the right to verify them.
+ */
+export const SCOPE = 'parsed verified'
+
 /** One life of one file. */
 export interface Entry extends Pick<FileInfo, 'key' | 'bornMs'> {
   /** As lives.ts calls it. Null for a copy. */

@@ -3,7 +3,7 @@
 
 import path from 'node:path'
 import type { Destination } from '../lines/destination.ts'
-import type { Listed, Mode } from './decide.ts'
+import type { Listed } from './decide.ts'
 import type { Entry } from './entry.ts'
 import { Exclusions } from './exclusions.ts'
 import { type FileInfo, filesIn, isClosed, type Listing, namesIn, wholeSeconds } from './listing.ts'
@@ -14,6 +14,12 @@ import type { Match } from './patterns.ts'
 import { Registry } from './registry.ts'
 import { Sightings } from './sightings.ts'
 import { missed } from './warnings.ts'
+
+/**
+ * `once` stops at the present end of each file. `matched` does so too, but reads no rotated file, and resumes at no
+ * checkpoint: it is that of `publish`, and of a run without the state directory.
+ */
+type Mode = 'follow' | 'once' | 'matched'
 
 export interface RunOptions {
   /** Files, folders and globs. */
@@ -173,7 +179,8 @@ export class Family {
     const isLog = matches.has(info.name) || formerLog !== undefined
     const { exclude } = destination.options
     return {
-      ...{ info, mode, sinceMs, logs: matches, entries, files, formerLog, old: this.#old },
+      ...{ info, sinceMs, logs: matches, entries, files, formerLog, old: this.#old },
+      follows: mode === 'follow',
       isExcluded: !isLog && new Exclusions(exclude).hasLogOf(registry.directory, info.name),
       isSearched: mode !== 'follow' || sightings.foundMs(info) <= searchedMs(),
       isOld: this.#isOld(info, entries),

@@ -55,7 +55,12 @@ async function judgeLines(family: Family, file: LogFile, head: Head): Promise<Ju
   const { info } = file
   const lives = new Lives(file, options)
   const isComplete = file.isPacked || options.complete
-  const observed = await observe({ ...family.factsOf(info), head, isComplete }, registry, lives)
+  const observed = await observe(
+    { ...family.factsOf(info), head, isComplete },
+    registry,
+    lives,
+    options.mode === 'matched',
+  )
   const verdict = decide(observed)
 
   if (observed.own) family.judged.set(observed.own.entry, options.destination.history)

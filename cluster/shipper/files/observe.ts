@@ -3,7 +3,7 @@
 import type { Destination } from '../lines/destination.ts'
 import { LineIds } from '../lines/line.ts'
 import { KINSHIPS, type Observed, type Opened, type Saved, type Standing } from './decide.ts'
-import { areAlike, beginsWith, type Entry } from './entry.ts'
+import { areAlike, beginsWith, type Entry, SCOPE } from './entry.ts'
 import { firstLifeOf, type Lives } from './lives.ts'
 import { hasSuffix, isNamedAfter, logName } from './names.ts'
 import type { Registry } from './registry.ts'
@@ -11,13 +11,19 @@ import type { Registry } from './registry.ts'
 /** Of those that share a banner, so many are asked for a file. Its id does not depend on their answer. */
 const FAMILIES_ASKED = 20
 
-export async function observe(file: Opened, home: Registry, lives: Lives): Promise<Observed> {
+/** `isImport`: all of the file is sent, whatever earlier runs have stored. */
+export async function observe(
+  file: Opened,
+  home: Registry,
+  lives: Lives,
+  isImport: boolean,
+): Promise<Observed> {
   const { info, head } = file
   const { destination, topic, family } = home
   if (destination.options.state === 'unused') return { ...file, isKnown: true, relatives: [] }
   const verified = async (saved: Saved): Promise<Saved> => ({
     ...saved,
-    standing: await standingOf(saved.entry, file, destination),
+    standing: isImport ? 'unknown' : await standingOf(saved.entry, file, destination),
   })
   const entry = home.own(info, head)
   const life = lives.look()
@@ -52,7 +58,7 @@ export async function observe(file: Opened, home: Registry, lives: Lives): Promi
     }
   }
   let isLikeItsLog = false
-  for (const { name } of file.mode === 'follow' ? file.files : []) {
+  for (const { name } of file.follows ? file.files : []) {
     const isItsLog = name !== info.name && (name === family || name === logName(info.name))
     const log = isItsLog ? await home.look(name) : null
     isLikeItsLog ||= log !== null && areAlike(log.checksums, head.checksums)
@@ -60,7 +66,8 @@ export async function observe(file: Opened, home: Registry, lives: Lives): Promi
   const mayBeCopy = info.name !== family
   const isOrphan = mayBeCopy && head.timeAt === 0 && others.length === 0
   const earlier = isOrphan ? firstLifeOf(head.first.bytes, destination) : undefined
-  const hadEvents = (destination.hasMany || mayBeCopy) && (await destination.hadEvents(topic))
+  const hadEvents =
+    !isImport && (destination.hasMany || mayBeCopy) && (await destination.hadEvents(topic))
   const likeness = { isLikeItsLog, isLikeOtherLog: isLikeOtherLog(file, home) }
   return { ...file, ...likeness, isKnown: false, relatives, earlier, hadEvents }
 }
@@ -93,20 +100,19 @@ function beforeMove({ info, head }: Opened, home: Registry): Saved | undefined {
 /** Invariant: no checkpoint spans a restore. So a cluster that has its last event has had all earlier ones. */
 async function standingOf(
   { checkpoint, topic, fileId, finishedFor, status }: Entry,
-  { head, mode }: Opened,
+  { head, follows }: Opened,
   destination: Destination,
 ): Promise<Standing> {
   const { nodesHash, history } = destination
-  const follows = mode === 'follow'
   const unknown = (finishedFor ?? nodesHash) === nodesHash ? 'unknown' : 'elsewhere'
   const { id, shipId } = new LineIds(fileId).both(head.first)
   const hasLostStart = async (): Promise<boolean> =>
     (await destination.has(topic, id, shipId)) === false &&
     (await destination.forgottenTo(topic)) > 0
-  if (mode === 'matched') return unknown
   if (checkpoint === undefined)
     return status === 'published' && (await hasLostStart()) ? 'doubtful' : unknown
-  if (follows && destination.trusted.get(checkpoint) === history) return 'stored'
+  const resumes = follows && checkpoint.scope === SCOPE
+  if (resumes && destination.trusted.get(checkpoint) === history) return 'stored'
   const { storedId, position, nodes, readTo } = checkpoint
   const has = await destination.has(topic, storedId)
   if (has === undefined) return unknown
@@ -119,5 +125,5 @@ async function standingOf(
   if (!has && (nodes !== nodesHash || (await destination.forgottenTo(topic)) < position!))
     return 'lacking'
   destination.trusted.set(checkpoint, destination.history)
-  return !has || (!follows && (await destination.forgottenTo(topic)) > 0) ? 'expiring' : 'stored'
+  return !has || (!resumes && (await destination.forgottenTo(topic)) > 0) ? 'expiring' : 'stored'
 }

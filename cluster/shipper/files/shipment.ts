@@ -9,7 +9,7 @@ import { type Line, LineIds } from '../lines/line.ts'
 import type { Checkpoint, LineEvents } from '../lines/line-events.ts'
 import type { SourceItem } from '../outgoing.ts'
 import { Backlog } from './backlog.ts'
-import type { Entry } from './entry.ts'
+import { type Entry, SCOPE } from './entry.ts'
 import { HEAD_LINES_MAX } from './head.ts'
 import type { Lives } from './lives.ts'
 import { LineCursor, type LogFile } from './log-file.ts'
@@ -36,16 +36,15 @@ export class Shipment {
   readonly #backlog = new Backlog((lines) => this.#itemsOf(lines))
   #cursor: LineCursor
   #events: LineEvents | undefined
-  /** What its checkpoints hold for. Undefined if it makes none. */
-  #cluster: { readonly scope: string; readonly history: string } | undefined
+  /** The cluster's history for which its checkpoints hold. Undefined if it makes none. */
+  #history: string | undefined
   /** Of the lookups. Many files that catch up at once would fill the memory with their backlogs. */
-  #readsAhead: boolean
+  #readsAhead = false
 
   constructor(options: ShipmentOptions) {
     this.#options = options
     this.file = options.file
     this.entry = options.entry
-    this.#readsAhead = options.follows && options.registry.destination.isBare
     this.#cursor = new LineCursor(options.file)
   }
 
@@ -64,7 +63,7 @@ export class Shipment {
   /** An event may not be stored, or a restore may have lost it. */
   get hasFailed(): boolean {
     const { history } = this.#options.registry.destination
-    return this.#events?.hasFailed === true || (this.#cluster?.history ?? history) !== history
+    return this.#events?.hasFailed === true || (this.#history ?? history) !== history
   }
 
   /** The events of the next chunk. */
@@ -129,14 +128,10 @@ export class Shipment {
   save(): void {
     const { entry, registry } = this.#options
     const made = this.hasFailed ? undefined : this.#events?.checkpoint()
-    if (made === undefined || this.#cluster === undefined) return
-    const checkpoint = {
-      ...made,
-      scope: this.#cluster.scope,
-      nodes: registry.destination.nodesHash,
-    }
+    if (made === undefined || this.#history === undefined) return
+    const checkpoint = { ...made, scope: SCOPE, nodes: registry.destination.nodesHash }
     if (isDeepStrictEqual(checkpoint, entry.checkpoint)) return
-    registry.destination.trusted.set(checkpoint, this.#cluster.history)
+    registry.destination.trusted.set(checkpoint, this.#history)
     registry.save(entry, { checkpoint })
   }
 
@@ -156,12 +151,10 @@ export class Shipment {
     const { destination } = registry
     const { topic, fileId, checkpoint, joinedTo } = entry
     let lines: RawLine[] = []
-    // A single run of bare lines must also work where nothing can be looked up.
-    if (follows || !destination.isBare) {
-      const scope = await destination.scopeOf(topic)
-      if (resumes && checkpoint?.scope === scope) lines = await this.#seek(checkpoint)
+    if (await destination.makesCheckpoints(topic)) {
+      if (resumes && checkpoint) lines = await this.#seek(checkpoint)
       const verifiedIn = lines.length > 0 ? destination.trusted.get(checkpoint!) : undefined
-      this.#cluster = { scope, history: verifiedIn ?? destination.history }
+      this.#history = verifiedIn ?? destination.history
     }
     this.#events = await destination.eventsOf({
       topic,

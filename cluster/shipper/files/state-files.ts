@@ -1,4 +1,4 @@
-// The small files in which `sekali publish` remembers what it has read. They hold no text of a log.
+// The small files in which `ship` and `publish` remember what they have read. They hold no text of a log.
 
 import { hash } from 'node:crypto'
 import {

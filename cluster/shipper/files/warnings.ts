@@ -17,7 +17,7 @@ export const WARNINGS = {
   lacking:
     'is read from its beginning, because the cluster lacks its last line, as after a restore. Lines whose ids have expired are stored again',
   unverified:
-    'was sent before, at least in part, and is not sent again, although this cluster may not have its lines. To send them, give its path to `ship --once`, or to `publish --lines` without --follow',
+    'was sent before, at least in part, and is not sent again, although this cluster may not have its lines. To send them, give its path to `ship --once`',
   resumed:
     'is resumed at its checkpoint, although the cluster has none of its earlier lines. They have probably expired. To store them again, send the file with a --file-id of your choice',
   expired:

@@ -53,7 +53,7 @@ export class Destination {
   readonly findings = new Findings()
   /** The command has several files, or may find several. */
   readonly hasMany: boolean
-  /** One log, whose lines are not parsed. */
+  /** The lines are not parsed, which only `publish` can do without. */
   readonly isBare: boolean
   readonly nodesHash: string
   /** The cluster's history in which this run has made or verified each. A rotation in an outage then needs no lookup. */
@@ -66,7 +66,7 @@ export class Destination {
     this.options = options
     this.#times = times
     this.hasMany = hasMany
-    this.isBare = times === undefined && !hasMany
+    this.isBare = times === undefined
     this.nodesHash = hash('sha256', options.nodes ?? '').slice(0, 32)
   }
 
@@ -110,14 +110,13 @@ export class Destination {
     // The right may be granted while the command runs.
     this.#stores.delete(topic)
     throw new CommandError(
-      `this client needs the right read for ${topic}, to see which lines are stored. \`publish --lines\` works without it`,
+      `this client needs the right read for ${topic}, to see which lines are stored. Grant it, or send the file once with \`publish --lines\``,
     )
   }
 
-  /** A checkpoint holds only for a command with the same scope. */
-  async scopeOf(topic: string): Promise<string> {
-    const cluster = (await this.#store(topic)) === null ? this.options.nodes : 'verified'
-    return `${this.#times ? 'parsed' : 'bare'} ${cluster}`
+  /** Only a client that may read can verify a checkpoint, and bare lines must also work without lookups. */
+  async makesCheckpoints(topic: string): Promise<boolean> {
+    return !this.isBare && (await this.#store(topic)) !== null
   }
 
   /** Any of them. Undefined if this client cannot know. */

@@ -4,7 +4,7 @@
 import { TimeZone } from '../../../client/contract/logs/time-zone.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import { lossyTextOf, type RawLine, textOf } from '../../commands/input/lines.ts'
-import { otherFormatAdvice } from '../../commands/input/not-a-log.ts'
+import { OPTIONS_FOR, otherFormatOf } from '../../commands/input/not-a-log.ts'
 import type { SourceItem } from '../outgoing.ts'
 import { Findings } from './findings.ts'
 import { LINE_BYTES_MAX, type Line, LineIds } from './line.ts'
@@ -72,17 +72,15 @@ export class LineEvents {
   #readTo: number
 
   constructor(options: LineOptions) {
-    const { fileId, resumed, times, findings, store, origin } = options
+    const { fileId, resumed, times, findings, store } = options
     this.#options = options
     this.#readTo = resumed?.readTo ?? 0
     this.#ids = new LineIds(fileId, resumed?.chain, resumed?.stem)
-    this.#others =
-      store && options.isFile ? new OtherIds(store, !times && !('file' in origin)) : undefined
+    this.#others = store && options.isFile ? new OtherIds(store, !times) : undefined
     this.#parser = times && new LineParser(times, findings, resumed?.parser)
     this.#records = new Records(options)
     // A bare line has the same payload each time, so it can just be sent again.
-    this.#stored =
-      store && (times || 'file' in origin) ? new StoredLines(store, findings) : undefined
+    this.#stored = store && times ? new StoredLines(store, findings) : undefined
   }
 
   /** `fault`: why these lines cannot be published. */
@@ -95,9 +93,9 @@ export class LineEvents {
     if (raws.length === 0) return []
     const lines = raws.map((raw) => this.#lineOf(raw, fault))
     this.#parser?.check()
-    const advice = raws[0]!.number === 1 ? otherFormatAdvice(lines) : null
-    if (advice !== null) this.#tell([advice])
-    const mayGain = raws[0]!.number === 1 && advice === null
+    const format = raws[0]!.number === 1 ? otherFormatOf(lines.map(({ text }) => text)) : null
+    if (format !== null) this.#tell([LOOKS_LIKE[format]])
+    const mayGain = raws[0]!.number === 1 && format === null
     this.#tell(this.#parser?.notes(false) ?? (mayGain && wouldGain(lines) ? [WOULD_GAIN] : []))
     return lines
   }
@@ -277,6 +275,12 @@ export class LineEvents {
 const tooLong = (length: number): string =>
   `is too long: ${length} bytes, and an event may have at most ${LINE_BYTES_MAX}`
 
+const AS_LOG = 'but each line is published as a line of a log'
+/** Only advice: the user has called it a log, and a log may look like either. */
+const LOOKS_LIKE = {
+  events: `this looks like a file of events, ${AS_LOG}. To publish the events, use \`sekali publish ${OPTIONS_FOR.events}\``,
+  table: `this looks like CSV, ${AS_LOG}. To publish its rows as events, use \`sekali publish FILE ${OPTIONS_FOR.table}\``,
+}
 const WOULD_GAIN =
   'these lines have times or fields of their own. Only with --parse can a search use them, and ' +
   'lines that are stored without it stay as they are'

@@ -16,8 +16,8 @@ beforeEach(() => {
 })
 
 async function publish(options = {}) {
-  const { accepted, told } = await world.publish({ parse: false, ...options })
-  return { accepted, note: told[0] ?? null }
+  const { accepted, told } = await world.publish({ parse: 'steps' in options, ...options })
+  return { accepted, note: told.find((text) => !text.includes('--time-format')) ?? null }
 }
 
 test('the same file gives nothing new, also after it has grown, was renamed, or both', async () => {

@@ -14,7 +14,7 @@ test('files, folders and globs are published once each, with their file and thei
   for (const name of [...names, 'x/not.txt']) writeTo(name, 'same')
   fs.symlinkSync(at('x/c.log'), at('x/link.log'))
 
-  const { errors } = await publish({ paths: ['a[1].log', 'deep', '**/*.log'], parse: false })
+  const { errors } = await publish({ paths: ['a[1].log', 'deep', '**/*.log'] })
 
   expect(errors).toBe(0)
   expect(events().map(({ payload }) => payload)).toEqual(
@@ -146,7 +146,7 @@ test('a client that may not read is told to name its stream, which helps', async
 })
 
 test.each(['app', 'app/**/*.log'])(
-  'a link to a folder is named, and --lines %s reads it',
+  'a link to a folder is named, and the path %s reads it',
   async (own) => {
     const { at, writeTo, publish, lines } = machine()
     writeTo('../data/deep/a.log', 'a')

@@ -179,7 +179,7 @@ test('a user without a home has a state directory', () => {
   expect(stateDirectory()).toBe('/.local/state/sekali/published')
 })
 
-test('a link back into the tree needs no --lines of its own', async () => {
+test('a link back into the tree needs no path of its own', async () => {
   const { at, writeTo, publish } = machine()
   writeTo('a/app.log', A)
   fs.symlinkSync('..', at('a/up'))

@@ -142,28 +142,15 @@ describe('a single run of publish', () => {
     expect(lines()).toEqual([A])
   })
 
-  test('fails for a file that is rotated before its turn', async () => {
-    const { cluster, at, write, writeTo, ship } = shipper({ isShip: false, paths: ['*.log'] })
-    write(A)
-    writeTo('z.log', B)
-    const seen = (ids) => {
-      if (fs.existsSync(at('z.log'))) fs.renameSync(at('z.log'), at('z.log.1'))
-      return cluster.seen(ids)
-    }
-
-    expect((await ship({ through: { seen } })).failures).toMatchObject([{ place: at('z.log') }])
-  })
-
   test('stores expired lines again, and leaves half a line of an old rotated file', async () => {
-    const { cluster, file, write, ship, lines } = shipper({ isShip: false, paths: ['app.log*'] })
-    write(A)
+    const { cluster, file, ship, lines } = shipper({ isShip: false, paths: ['app.log.1'] })
     fs.writeFileSync(`${file}.1`, `${B}\n${C}`)
     fs.utimesSync(`${file}.1`, 1e9, 1e9)
     await ship()
     cluster.expire()
 
     expect(await ship()).toMatchObject({ errors: 1 })
-    expect(lines()).toEqual([B, A])
+    expect(lines()).toEqual([B])
   })
 
   test('reads only the present target of a link', async () => {
@@ -184,7 +171,7 @@ describe('a single run of publish', () => {
     await ship({ complete: true })
     cluster.stored.clear()
 
-    await ship({ steps: waiting(2) })
+    await ship({ isShip: true, parse: true, steps: waiting(2) })
 
     expect(lines()).toEqual([A])
   })

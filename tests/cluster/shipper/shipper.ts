@@ -1,4 +1,4 @@
-// `sekali publish --lines` in this process, with real files, a virtual clock, and by default a map as its cluster.
+// `sekali ship` or `sekali publish --lines` in this process, with real files, a virtual clock, and by default a map as its cluster.
 
 import {
   appendFileSync,
@@ -19,6 +19,7 @@ import { SekaliError } from '../../../client/errors.ts'
 import { PAYLOADS_AS_TEXT, PayloadText } from '../../../cluster/commands/common/payload-text.ts'
 import { lineInput } from '../../../cluster/commands/publish/input.ts'
 import { Publisher } from '../../../cluster/commands/publish/publisher.ts'
+import { kindOf } from '../../../cluster/shipper/files/patterns.ts'
 import { recall, remember } from '../../../cluster/shipper/files/state-files.ts'
 
 export const idle = () => {}
@@ -92,7 +93,7 @@ export class MapCluster {
   get = async (topic, id) => this.stored.get(`${topic} ${id}`) ?? null
 }
 
-/** With `steps`, it follows, and takes one of them after each look, a second later. `through` may spoil calls. */
+/** It is `publish` unless only `ship` can do it. With `steps`, it follows, and takes one of them after each look, a second later. `through` may spoil calls. */
 export async function ship(sekali, paths, options = {}) {
   const {
     parse = true,
@@ -104,7 +105,10 @@ export async function ship(sekali, paths, options = {}) {
     complete = false,
     emptied = false,
   } = options
-  const { topic = null, source = '', fileId = null, nodes, isShip, exclude } = options
+  const { topic = null, source = '', fileId = null, nodes, exclude } = options
+  const needsShip = steps !== undefined || paths.length > 1 || kindOf(paths[0]) !== 'file'
+  const { isShip = needsShip } = options
+  if (isShip ? !parse : needsShip) throw new Error('no command has these options')
   const left = [...(steps ?? [])]
   let [isAsked, nowMs] = [false, Date.now()]
   const stop = {

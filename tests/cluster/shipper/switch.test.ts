@@ -27,28 +27,6 @@ describe.each([false, true])('if the first command is ship: %s', (isShip) => {
     expect(await publish(second)).toMatchObject({ accepted: 4_997, duplicates: 3 })
   })
 
-  test('a stored line that gets its newline later stays one event', async () => {
-    const { write, publish, file, lines } = machine()
-    write(dated('one'))
-    fs.appendFileSync(file, dated('two'))
-    await publish({ ...first, complete: true })
-
-    await publish({ ...second, steps: [idle, () => write('', dated('three')), ...waiting(3)] })
-
-    expect(lines()).toEqual(['one', 'two', 'three'].map((text) => dated(text)))
-  })
-
-  test('a copy that grows by the rest of a stored record is still looked up', async () => {
-    const { write, writeTo, publish } = machine()
-    const all = [dated('failed'), '\tat frame(1)', dated('next')]
-    writeTo('whole.log', ...all)
-    await publish({ ...first, paths: ['whole.log'], fileId: 'app' })
-    write(all[0])
-    const steps = [idle, () => write(all[1]), idle, () => write(all[2]), ...waiting(3)]
-
-    expect(await publish({ ...second, fileId: 'app', steps })).toMatchObject({ accepted: 0 })
-  })
-
   test('an erased stack trace does not come back', async () => {
     const { write, publish } = machine()
     write(dated('failed'), '\tat secret(1)', dated('next'))
@@ -58,6 +36,28 @@ describe.each([false, true])('if the first command is ship: %s', (isShip) => {
       accepted: 0,
     })
   })
+})
+
+test('a stored line that gets its newline later stays one event', async () => {
+  const { write, publish, file, lines } = machine()
+  write(dated('one'))
+  fs.appendFileSync(file, dated('two'))
+  await publish({ complete: true })
+
+  await publish({ steps: [idle, () => write('', dated('three')), ...waiting(3)] })
+
+  expect(lines()).toEqual(['one', 'two', 'three'].map((text) => dated(text)))
+})
+
+test('a copy that grows by the rest of a stored record is still looked up', async () => {
+  const { write, writeTo, publish } = machine()
+  const all = [dated('failed'), '\tat frame(1)', dated('next')]
+  writeTo('whole.log', ...all)
+  await publish({ paths: ['whole.log'], fileId: 'app' })
+  write(all[0])
+  const steps = [idle, () => write(all[1]), idle, () => write(all[2]), ...waiting(3)]
+
+  expect(await publish({ fileId: 'app', steps })).toMatchObject({ accepted: 0 })
 })
 
 test.each([true, false])(
@@ -77,7 +77,7 @@ test.each([true, false])(
 test('behind a checkpoint of release 0.5, ship has the ids of a whole read, and sends no expired line', async () => {
   const { write, publish, cluster, state } = machine()
   write(...numbered(300))
-  await publish({ steps: waiting(3) })
+  await publish()
   asOfRelease(state)
   for (const key of [...cluster.stored.keys()].slice(0, 100)) cluster.stored.delete(key)
   write(...numbered(10, 300))
@@ -106,7 +106,7 @@ test('if the stem of an old checkpoint cannot be computed, ship makes none up', 
   const replace = (one, other) =>
     fs.writeFileSync(file, fs.readFileSync(file, 'utf8').replace(one, other), { flag: 'r+' })
   write(...numbered(300))
-  await publish({ steps: waiting(3) })
+  await publish()
   asOfRelease(state)
   write(...numbered(10, 300))
   replace('order 150', 'ORDER 150')
@@ -277,33 +277,6 @@ describe.each([
     expect(errors).toBeGreaterThan(0)
     expect(lines.toSorted()).toEqual(all.toSorted())
   })
-})
-
-test('a bare follower reads the new file of a rotation while its first lookup hangs', async () => {
-  const { write, publish, cluster, file, lines } = machine()
-  const outage = Promise.withResolvers()
-  let isDown = false
-  const seen = (ids) => (isDown ? outage.promise.then(() => cluster.seen(ids)) : cluster.seen(ids))
-  write('one')
-  const steps = [
-    () => fs.truncateSync(file),
-    ...waiting(9),
-    () => {
-      isDown = true
-      write('two')
-    },
-    ...waiting(2),
-    () => write('three'),
-    () => {
-      fs.truncateSync(file)
-      outage.resolve()
-    },
-    ...waiting(9),
-  ]
-
-  await publish({ parse: false, through: { seen }, steps })
-
-  expect(lines()).toEqual(['one', 'two', 'three'])
 })
 
 test('with a --file-id, new lines without a time are stored behind an erased record', async () => {

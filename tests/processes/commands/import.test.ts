@@ -113,30 +113,38 @@ test('for `ship`, a deleted line is a shipped one, also without a checkpoint', a
   })
 })
 
-test('a file of events without its option is still a log, and the command says so', () => {
-  const { status, stdout, stderr } = publish(eventsOf('unused', 1, 2))
-
-  expect([status, stdout]).toEqual([0, expect.stringMatching(/^accepted +2$/m)])
-  expect(stderr).toContain('--ndjson')
-  expect(stderr).not.toContain('--parse')
-})
-
 test.each([
-  ['ids.csv', 'id\n1\n'],
-  ['rows.csv', 'id,total\n2,7\n'],
-  ['rows.txt', 'id,total\n3,7\n'],
-])('the table %s without its option is still a log, and the command says so once', (name, text) => {
-  const { status, stdout, stderr } = publishAs(name, text)
+  ['events.txt', eventsOf('unused', 1, 2), '--ndjson FILE'],
+  ['rows.json', '[{"id":1}]\n', '--ndjson FILE'],
+  ['ids.csv', 'id\n1\n', '--csv --topic'],
+  ['rows.txt', 'id,total\n3,7\n', '--csv --topic'],
+])(
+  '%s is refused with the option that it needs, and is a log only with --lines',
+  async (name, text, option) => {
+    const topic = `refused.${name}`
 
-  expect([status, stdout]).toEqual([0, expect.stringMatching(/^accepted +2$/m)])
-  expect(stderr.match(/looks like CSV/g)).toHaveLength(1)
+    const { status, stderr } = publishAs(name, text, ['--topic', topic])
+
+    expect([status, stderr]).toEqual([2, expect.stringContaining(option)])
+    expect(await Array.fromAsync(sekali.events({ topic, consistency: 'linearizable' }))).toEqual([])
+    expect(publishAs(name, text, ['--topic', topic, '--lines'])).toMatchObject({
+      status: 0,
+      stdout: expect.stringMatching(/^accepted +[12]$/m),
+    })
+  },
+)
+
+test('a log needs no option', () => {
+  expect(publish('started, at last\nready\n').stdout).toMatch(/^accepted +2$/m)
 })
 
 test.each([
   [['--csv', '--id-column', 'id'], '--csv needs --topic'],
   [['--csv', '--topic', 'a'], '--csv needs --id-column'],
   [['--id-column', 'id'], '--id-column needs --csv'],
-  [['--csv', '--follow'], '--follow has no effect with --csv'],
+  [['--follow', '--lines'], 'give its paths to `sekali ship`'],
+  [['--url', 'http://127.0.0.1:1'], 'use --nodes'],
+  [['--batch=5'], 'no option --batch'],
 ])('%j is a usage error', (options, reason) => {
   expect(publish('id\n1\n', ...options)).toMatchObject({
     status: 2,

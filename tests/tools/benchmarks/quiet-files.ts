@@ -34,11 +34,7 @@ async function measure(pattern) {
   write(FILES, new Date())
   const cluster = await startCluster({ nodes: 1 })
   const env = { ...process.env, SEKALI_NODES: cluster.nodes[0], XDG_STATE_HOME: root }
-  const follower = spawn(
-    process.execPath,
-    [SEKALI, 'publish', '--lines', logs, '--parse', '--follow'],
-    { env, stdio: 'ignore' },
-  )
+  const follower = spawn(process.execPath, [SEKALI, 'ship', logs], { env, stdio: 'ignore' })
   const secondsUntil = async (count) => {
     const startMs = performance.now()
     while ((await (await fetch(`${cluster.nodes[0]}/stats`)).json()).last_position < count)

@@ -1,4 +1,4 @@
-// `sekali publish --lines --parse` and `sekali search` as processes, with a real node.
+// `sekali publish --lines`, `sekali ship` and `sekali search` as processes, with a real node.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -94,7 +94,7 @@ test('the last record of a silent pipe is sent', async () => {
 test('a follower outlasts an outage that is longer than the usual deadline', async () => {
   const file = path.join(directory, 'outage.log')
   writeFileSync(file, 'a\n')
-  const { child, ended } = start('publish', '--lines', file, '--topic', 'outage', '--follow')
+  const { child, ended } = start('ship', file, '--topic', 'outage')
   await expect.poll(() => linesIn('outage')).toEqual(['a'])
 
   await cluster.kill('n1')
@@ -138,7 +138,7 @@ test(`a file is written and rotated while its follower is killed at least ${KILL
     await sleep(random() < 0.1 ? 700 : 30)
     appendFileSync(file, text.slice(cut))
   }
-  const follow = () => start('publish', '--lines', file, '--topic', 'app', '--follow', '--parse')
+  const follow = () => start('ship', file, '--topic', 'app')
   const stored = async () => (await sekali.stats()).last_position
   await write()
 

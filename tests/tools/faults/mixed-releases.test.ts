@@ -105,7 +105,7 @@ test('the logs that be81193 has stored add no event and no conflict after the up
   }
   const ship = async (root) => {
     const command = [
-      path.join(root, 'cluster/publish.ts'),
+      path.join(root, root === ROOT ? 'cluster/commands/publish.ts' : 'cluster/publish.ts'),
       '--nodes',
       cluster.urls.join(),
       '--parse',

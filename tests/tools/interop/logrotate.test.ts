@@ -15,6 +15,7 @@ import { volume } from '../../volume.ts'
 import { program, run } from '../programs.ts'
 
 const SEKALI = path.join(import.meta.dirname, '../../../cluster/sekali.mjs')
+/** Of the releases from which `ship` takes over. */
 const PUBLISH = ['publish', '--parse', '--follow', '--lines']
 const FILES = volume(20, 200)
 const LATE_FILES = FILES / 5
@@ -41,6 +42,7 @@ let rotation = 0
 test('each line that is still in some file is in exactly one event', async () => {
   const random = seededRandom(1)
   const released = path.join(codeOf('856617d', directory), 'cluster/sekali.mjs')
+  const following = path.join(codeOf('5556d54', directory), 'cluster/sekali.mjs')
   const unsynced = new UnsyncedLog()
   const writers = Array.from({ length: FILES - LATE_FILES }, (_, index) => new Writer(index))
   let turn = 0
@@ -67,7 +69,9 @@ test('each line that is still in some file is in exactly one event', async () =>
     const command = start(
       round === 0
         ? [released, ...PUBLISH]
-        : [SEKALI, ...(round === 1 || random() < 0.5 ? ['ship'] : PUBLISH)],
+        : round === 2
+          ? [following, ...PUBLISH]
+          : [SEKALI, 'ship'],
     )
     await command.ships(writers[0]!.write())
     appear()
@@ -83,7 +87,7 @@ test('each line that is still in some file is in exactly one event', async () =>
     appear()
     await rotate([0, 1, 0, 2][round % 4]!)
   }
-  const command = start([SEKALI, ...PUBLISH])
+  const command = start([SEKALI, 'ship'])
   await command.ships(writers[0]!.write())
   clearInterval(writing)
   for (const writer of writers) writer.complete()

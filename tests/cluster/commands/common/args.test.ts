@@ -82,7 +82,7 @@ describe('an option that npm has taken for its own', () => {
   test.each([
     [{ npm_config_events: 'true' }, ['5'], 'npm run publish -- --events 5'],
     [{ npm_config_events: '5' }, [], 'npm run publish -- --events 5'],
-    [{ npm_config_follow: 'true' }, [], 'npm run publish -- --follow'],
+    [{ npm_config_parse: 'true' }, [], 'npm run publish -- --parse'],
     [{ npm_config_file_id: 'true', npm_config_rate: 'true' }, ['a', '5'], '--file-id NAME'],
   ])('%j is told with what to type', (env, parameters, advice) => {
     expect(() => refuse(env, ...parameters)).toThrow('put -- before the options: ')

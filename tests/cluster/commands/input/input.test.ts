@@ -247,8 +247,8 @@ describe('a file that is published as a log', () => {
   const event = { topic: 'orders', event_id: '1', payload: { total: 1 } }
   const line = `${JSON.stringify(event)}\n`
 
-  async function adviceOn(content: string | Uint8Array, name = 'input'): Promise<string[]> {
-    const paths = [path.join(directory, name)]
+  async function adviceOn(content: string | Uint8Array): Promise<string[]> {
+    const paths = [path.join(directory, 'input')]
     writeFileSync(paths[0]!, content)
     const told: string[] = []
     const options = { ...OPTIONS, tell: (text: string) => void told.push(text) }
@@ -266,10 +266,6 @@ describe('a file that is published as a log', () => {
     ['a table with a title', '\ufeffOrders\r\nOrder ID;Total\r\n1;2,50\r\n', '--csv'],
   ])('gets advice if it has %s', async (_, content, option) => {
     expect(await adviceOn(content)).toEqual([option])
-  })
-
-  test.each(['id\n1\n', 'id,total\n1,2\n'])('gets it once if it is a.csv with %j', async (text) => {
-    expect(await adviceOn(text, 'a.csv')).toEqual(['--csv'])
   })
 
   test.each([

@@ -38,8 +38,6 @@ async function follow(options, code, change) {
 describe.each([
   ['ship FILE', { isShip: true }],
   ['ship FOLDER', { isShip: true, paths: ['.'] }],
-  ['publish --parse', {}],
-  ['publish', { parse: false }],
 ])('%s', (_, options) => {
   test.each(Object.entries(MEANWHILE))(
     'stores each line of a file that %s meanwhile',

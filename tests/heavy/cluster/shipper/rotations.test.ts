@@ -1,5 +1,5 @@
 // A model of a log and its rotation: at any step of either, the follower may look, stop, or be killed.
-// The first run is the code of release 0.5, and each later one is `ship` or `publish`.
+// The first run is the code of release 0.5, and each later one is `ship`, or `publish --follow` of release 0.8.
 
 import fs from 'node:fs'
 import path from 'node:path'
@@ -21,7 +21,11 @@ const released = await import(
   path.join(codeOf('856617d', directoryOfFile()), 'tests/cluster/publish/shipper.ts')
 )
 
-/** `code` is `present` or `released`. Each knows only its own classes of payloads and errors. */
+const following = await import(
+  path.join(codeOf('5556d54', directoryOfFile()), 'tests/cluster/shipper/shipper.ts')
+)
+
+/** `code` is one of the three. Each knows only its own classes of payloads and errors. */
 function runOf(code, world, { paths, arriving = Number.POSITIVE_INFINITY, ...options }) {
   const cluster = new code.MapCluster()
   cluster.stored = world.cluster.stored
@@ -99,7 +103,6 @@ const history = fc.record({
     }),
     { maxLength: 5 },
   ),
-  endsWithShip: fc.boolean(),
   paths: fc.constantFrom(['app.log'], ['*.log'], ['.']),
   ...{ hasTimes: fc.boolean(), hasBanner: fc.boolean(), isWrapped: fc.boolean() },
 })
@@ -112,11 +115,11 @@ const EMPTIED_AND_RENAMED = {
 
 const EMPTIED_AND_RENAMED_WHILE_OPEN = {
   ...EMPTIED_AND_RENAMED,
-  runs: [{ gaps: [1] }, { gaps: [1, 4] }],
+  runs: [{ gaps: [1] }, { gaps: [1, 4], isShip: true }],
 }
 
 /** `erases`: after each run, the cluster forgets all content, and keeps the ids. */
-async function play({ runs, paths, endsWithShip, source, ...program }, erases = false) {
+async function play({ runs, paths, source, ...program }, erases = false) {
   const [world, written] = [machine(), []]
   const log = life(world, program, written)
   const advance = (steps) => () => Array.from({ length: steps }, () => log.next())
@@ -124,7 +127,7 @@ async function play({ runs, paths, endsWithShip, source, ...program }, erases = 
   for (const [place, run] of runs.entries()) {
     const [before, ...gaps] = run.gaps
     const { isKilled, arriving, isShip } = run
-    const code = place === 0 ? released : present
+    const code = place === 0 ? released : isShip ? present : following
     advance(before)()
     const steps = [...gaps.map(advance), ...(isKilled ? [code.kill] : [])]
     await runOf(code, world, { paths, steps, arriving, isShip, source })
@@ -132,7 +135,7 @@ async function play({ runs, paths, endsWithShip, source, ...program }, erases = 
   }
   Array.from(log)
   const steps = waiting(9)
-  const last = await runOf(present, world, { paths, steps, isShip: endsWithShip, source })
+  const last = await runOf(present, world, { paths, steps, source })
   const stored = world.lines().flatMap((text) => text.split('\n'))
   return { ...last, stored: stored.sort(), written: written.sort() }
 }
@@ -190,7 +193,11 @@ test('after a power cut has taken the tail of a file, any commands store what re
     for (const [place, { added, lostBytes, isShip, follows }] of rounds.entries()) {
       write(...Array.from({ length: added }, (_, line) => dated(`${place} ${line}`)))
       const steps = follows ? waiting(3) : undefined
-      await runOf(place === 0 ? released : later, world, { paths: ['app.log'], isShip, steps })
+      await runOf(place === 0 ? released : later, world, {
+        paths: ['app.log'],
+        isShip: isShip || follows,
+        steps,
+      })
       fs.truncateSync(file, fs.statSync(file).size - lostBytes)
     }
     return lines()
