@@ -62,8 +62,6 @@ export interface ConnectionOptions extends PayloadOptions {
   readonly onRetry?: (retry: Retry) => void
   /** Told of an outage, of its end, and of another cluster. By default, the process prints a warning. */
   readonly onWarning?: (text: string) => void
-  /** @internal In place of `onWarning`, for the warning that the client cannot work. */
-  readonly onOutage?: (text: string) => void
 }
 
 export interface CallOptions {
@@ -83,7 +81,6 @@ export const CONNECTION_OPTIONS: Rules<ConnectionOptions> = {
   connectionsPerNode: wholeOrInfinity(1),
   onRetry: callback,
   onWarning: callback,
-  onOutage: callback,
   parsePayload: callback,
   stringifyPayload: callback,
 }
@@ -149,9 +146,7 @@ export class Connection {
     const { nodes, token, tryMs = TRY_MS, onRetry, shard } = options
     const { onWarning = (line) => console.warn('sekali: %s', line) } = options
     const name = shard === undefined ? 'the client' : `the client of shard ${shard}`
-    const { onOutage = onWarning } = options
-    const warn = (text: string, kind?: 'outage'): void =>
-      guarded('onWarning', () => (kind === 'outage' ? onOutage : onWarning)(`${name} ${text}`))
+    const warn = (text: string): void => guarded('onWarning', () => onWarning(`${name} ${text}`))
     this.#closing = sharedController(ports)
     this.#overdue = sharedController(ports)
     this.inFlight = ports.isolatesCalls ? new IsolatedInFlight(ports) : new InFlight()

@@ -9,8 +9,6 @@ const REMINDER_MS = 60_000
 /** Reads go on without a majority, so their success says nothing about writes. */
 export type Kind = 'read' | 'write'
 
-type Warn = (text: string, kind?: 'outage') => void
-
 interface Run {
   readonly sinceMs: number
   readonly lastMs: number
@@ -18,7 +16,7 @@ interface Run {
 
 export class Outages {
   readonly #clock: Clock
-  readonly #warn: Warn
+  readonly #warn: (text: string) => void
   readonly #hasTimer: boolean
   /** Calls that keep trying, each with the time at which it counts as stalled. */
   readonly #trying = new Map<object, number>()
@@ -29,7 +27,7 @@ export class Outages {
   #timer: { readonly atMs: number; readonly cancel: () => void } | null = null
 
   /** `warn` gets a predicate, such as "works again". Without a timer, it speaks only when a try ends. */
-  constructor(clock: Clock, warn: Warn, hasTimer = true) {
+  constructor(clock: Clock, warn: (text: string) => void, hasTimer = true) {
     this.#hasTimer = hasTimer
     this.#clock = clock
     this.#warn = warn
@@ -97,6 +95,6 @@ export class Outages {
 
   #report(): void {
     this.#reportedMs = this.#clock.monotonicMs()
-    this.#warn(`cannot work, and keeps trying: ${this.#cause}`, 'outage')
+    this.#warn(`cannot work, and keeps trying: ${this.#cause}`)
   }
 }

@@ -53,6 +53,8 @@ export class Complaints {
   readonly #told = new Set<string>()
   /** The nodes that have failed since the last success, and whether the last try was without a response. */
   readonly #failing = new Map<string, boolean>()
+  /** By URL, the last failure of each node, as the client quotes it. */
+  readonly #last = new Map<string, string>()
   #failures = 0
   readonly #nowMs: () => number
   #quietToMs = Number.NEGATIVE_INFINITY
@@ -70,10 +72,11 @@ export class Complaints {
 
   /** For the client of a command. */
   get options() {
-    return { onRetry: this.retrying, onWarning: this.#tell, onOutage: this.#outage }
+    return { onRetry: this.retrying, onWarning: this.#warning }
   }
 
   readonly retrying = ({ url, reason, cause }: Pick<Retry, 'url' | 'reason' | 'cause'>): void => {
+    this.#last.set(url, `${url}: ${reason}`)
     if (isTimeout(cause) && this.#nowMs() < this.#quietToMs) return
     const wasSilent = this.#isSilent()
     this.#failures = this.#failing.size === 0 ? 1 : this.#failures + 1
@@ -89,9 +92,10 @@ export class Complaints {
     }
   }
 
-  /** The client's warning is left out if its cause has just been told. */
-  readonly #outage = (text: string): void => {
-    if (this.#nowMs() - this.#toldMs >= SAME_OUTAGE_MS) this.#tell(text)
+  /** A warning of the client is left out if it quotes a failure of an outage that has just been told. */
+  readonly #warning = (text: string): void => {
+    const isTold = this.#nowMs() - this.#toldMs < SAME_OUTAGE_MS
+    if (!(isTold && this.#last.values().some((failure) => text.endsWith(failure)))) this.#tell(text)
   }
 
   answered(): void {

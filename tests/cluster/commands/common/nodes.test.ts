@@ -51,15 +51,18 @@ test('of the warnings of the client, only that of an outage which was just told 
   const told = []
   let nowMs = 0
   const tell = (text) => told.push(text)
-  const { onRetry, onWarning, onOutage } = new Complaints([A, B], tell, () => nowMs).options
-  const [outage, end] = ['the client cannot work, and keeps trying', 'the client works again']
+  const { onRetry, onWarning } = new Complaints([A, B], tell, () => nowMs).options
+  const [outage, end] = [
+    `the client cannot work, and keeps trying: ${A}: refused`,
+    'the client works again',
+  ]
 
   onRetry({ url: A, reason: 'refused' })
   nowMs = 12_000
-  onOutage(outage)
+  onWarning(outage)
   onWarning(end)
   nowMs = 72_000
-  onOutage(outage)
+  onWarning(outage)
 
   expect(told).toEqual([`${A}: refused`, end, outage])
 })
