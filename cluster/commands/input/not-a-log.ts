@@ -26,18 +26,21 @@ export function otherFormatOf(lines: readonly string[]): 'events' | 'table' | nu
   return isTable(texts.join('\n')) ? 'table' : null
 }
 
-/** A JSON log may have a topic and an event_id, too, but it has other fields beside them. */
+/** One is enough, because the others may be invalid. */
 function hasEvents(texts: readonly string[]): boolean {
   const start = texts.slice(0, LEADING_LINES).findIndex((text) => /^[{[]/.test(text.trimStart()))
   if (start === -1) return false
   const json = `${texts.slice(start).join('\n')}\n`
   if (ENVELOPE.test(json)) return true
   const bytes = Buffer.from(json)
-  const [first] = new JsonValues(bytes.length).push(bytes)
-  if (first === undefined || !isJson(jsonOf(first))) return false
-  const fields = Object.keys(JSON.parse(jsonOf(first)) ?? {})
+  return new JsonValues(bytes.length).push(bytes).map(jsonOf).some(isEvent)
+}
+
+/** A JSON log may have a topic and an event_id, too, but it has other fields beside them, and no payload. */
+function isEvent(json: string): boolean {
+  const fields = isJson(json) ? Object.keys(JSON.parse(json) ?? {}) : []
   const hasId = fields.includes('topic') && fields.includes('event_id')
-  return hasId && fields.every((field) => EVENT_FIELDS.has(field))
+  return hasId && (fields.includes('payload') || fields.every((field) => EVENT_FIELDS.has(field)))
 }
 
 /** A row of names, and below it rows that nearly all have as many values. */

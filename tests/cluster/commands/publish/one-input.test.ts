@@ -21,6 +21,8 @@ function fileWith(name: string, content: string | Buffer): string {
 
 test.each([
   ['events', `${EVENT}\n`, '--ndjson'],
+  ['faulty', `{"event_id":"0","total":NaN}\n${EVENT}\n`, '--ndjson'],
+  ['annotated', EVENT.replace('{', '{"note":1,'), '--ndjson'],
   ['packed', gzipSync(EVENT), '--ndjson'],
   ['envelope', `{"events":[${EVENT}]}`, '--ndjson'],
   ['rows', 'id;total\r\n1;2,50\r\n', '--csv'],
