@@ -15,7 +15,7 @@ import { exceptionOf, patternOf } from '../../client/contract/query/patterns.mjs
 import { asPlainText, parseQuery, queryFault, termsOf } from '../../client/contract/query/query.mjs'
 import { notesAbout } from '../../client/contract/query/query-notes.mjs'
 import { CommandError } from '../../cluster/commands/common/args.ts'
-import { otherFormatAdvice } from '../../cluster/commands/input/not-a-log.ts'
+import { otherFormatOf } from '../../cluster/commands/input/not-a-log.ts'
 import { jsonRecords } from '../../cluster/commands/input/records.ts'
 import { csvEvents } from '../../cluster/commands/publish/csv-events.ts'
 import { Destination } from '../../cluster/shipper/lines/destination.ts'
@@ -423,12 +423,7 @@ export const TARGETS: Readonly<Record<string, Target>> = {
   },
   'not-a-log': {
     samples: [CSV, `> npm\n[\n${EVENT},\n{}]\n`],
-    parse: (bytes) =>
-      otherFormatAdvice(
-        String(bytes)
-          .split('\n', 1_000)
-          .map((text) => ({ text })),
-      ),
+    parse: (bytes) => otherFormatOf(String(bytes).split('\n', 1_000)),
   },
   'log-file': {
     samples: [LINES],
