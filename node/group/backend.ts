@@ -139,7 +139,7 @@ export class Backend implements Api {
     this.#requests = new RequestQueue({
       ...{ ...options, proposer, clock, waiters: this.#waiters },
       isServed: () => this.formats.isServed,
-      obstacle: () => this.standing().leader && this.formats.refusal([], OLDEST_SERVED_LOG_FORMAT),
+      obstacle: () => this.#oldFormatRefusal(),
     })
     const propose = (data: Uint8Array) => replica.propose(data).done
     this.#readiness = new Readiness(replica, options)
@@ -198,6 +198,12 @@ export class Backend implements Api {
     if (!isServed && this.#leads) this.formats.tick(this.standing().term)
     if (isServed && !this.#wasServed) this.#replica.wake()
     this.#wasServed = isServed
+  }
+
+  /** A new cluster, which has no events, only lacks a leader that commits. */
+  #oldFormatRefusal(): SekaliError | null {
+    const { leader, lastPosition } = this.standing()
+    return leader && lastPosition > 0 ? this.formats.refusal([], OLDEST_SERVED_LOG_FORMAT) : null
   }
 
   #followWishes(leads: boolean): void {

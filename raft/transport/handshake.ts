@@ -41,7 +41,7 @@ export interface Formats {
   readonly min: number
   /** The newest log format that this node can read. */
   readonly max: number
-  /** The oldest log format in which this node serves. It admits no peer that knows only older ones. */
+  /** The oldest log format in which this node serves. A peer must know it, or a later one. */
   readonly served: number
 }
 

@@ -142,6 +142,10 @@ test('an old format is left at once, without a member that is away, and a write 
 test('under a leader that keeps an old format, a node is not ready and refuses writes', async () => {
   const [n1, n2] = await startOld()
   const { sequencer } = n1
+  const other = await startNode()
+  await other.publish({ topic: 'old', event_id: '1' })
+  const { proposal, data } = other.sequencer.entries.at(-1)
+  sequencer.propose(proposal, data)
   n1.backend.formats.tick = () => {}
   sequencer.otherFormats.set('n3', null)
   sequencer.heal()
@@ -154,5 +158,5 @@ test('under a leader that keeps an old format, a node is not ready and refuses w
 
   await refused
   expect(n2.backend.unready()).toEqual(['behind'])
-  expect(sequencer.entries).toEqual([])
+  expect(sequencer.entries).toHaveLength(1)
 })

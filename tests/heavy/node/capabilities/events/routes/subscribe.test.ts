@@ -15,9 +15,8 @@ import {
 
 const LOOPBACK = '127.0.0.1'
 
-async function listen(options: NodeOptions = {}, hasIdentity = true) {
+async function listen(options: NodeOptions = {}) {
   const node = await startNode(options)
-  if (hasIdentity) await reachIdentity(node)
   const server = createApiServer(node.api, node.app, 100)
   const port = await server.listen(LOOPBACK, 0)
   onTestFinished(() => server.close(0))
@@ -104,29 +103,30 @@ test('while a stream is open, the node asks its leader to hold nothing back', as
 
 describe('before the cluster has an identity', () => {
   test.each(['an event', 'a heartbeat'])('a stream ends once, in place of %s', async (next) => {
-    const { node, get, publish } = await listen({}, false)
-    await publish('o-1')
+    const { node, get, publish } = await listen({ isLeaderless: true })
     const early = await get('/subscribe?after=0')
-    await early.has('"o-1"')
+    node.sequencer.heal()
+    await turnsUntil(() => node.backend.standing().identity !== null)
 
     if (next === 'an event') await publish('o-2')
     else node.clock.advance(2_500)
     await early.end()
-    const later = await get('/subscribe?after=1')
+    const later = await get('/subscribe?after=0')
     await publish('o-3')
     await later.has('"o-3"')
 
-    expect(early.ids).toEqual([1])
+    expect(early.ids).toEqual([])
     expect(later.answer.headers['sekali-identity']).toBe(node.backend.standing().identity)
   })
 
   test('a new cluster lets a stream wait for it', async () => {
-    const { node, get } = await listen({}, false)
-    node.clock.advance(1)
-    node.clock.advance(59_900) // The harness raises the log format after a minute.
+    const { node, get } = await listen({ isLeaderless: true })
+    node.replica.pauseApply()
+    node.sequencer.heal()
     const waits = vi.spyOn(node.backend, 'waitFor')
     const stream = get('/subscribe')
     await expect.poll(() => waits).toHaveBeenCalled()
+    node.replica.resumeApply()
 
     expect((await stream).answer.headers['sekali-identity']).toBe(node.backend.standing().identity)
   })
@@ -431,7 +431,6 @@ describe('a position that the cluster never gave out', () => {
   test('is not mistaken for one that this node only lacks', async () => {
     const [n1, n2] = (await startNodes(2)) as [TestNode, TestNode]
     const client = new AbortController()
-    for (const node of [n1, n2]) await reachIdentity(node)
     n2.replica.pauseApply()
     await n1.publish([1, 2].map((id) => ({ topic: 'a', event_id: `${id}` })))
 
