@@ -444,6 +444,17 @@ export const COMMANDS = /** @type {const} */ ({
       file: ['FILE', 'the file (HOOKS_FILE, or hooks.json)'],
     },
   },
+  found: {
+    summary: 'founds a new cluster of empty nodes; a cluster that exists is left as it is',
+    options: {
+      wait: ['SECONDS', 'how long to wait until all nodes run and are connected (60)'],
+      nodes: NODES,
+      shard: SHARD,
+    },
+    notes:
+      'Empty nodes with a cluster secret wait for this command. One URL is enough. It needs the right "operate".\n' +
+      'If a cluster has lost its disks, restore a backup instead: a new cluster accepts all old ids as new.',
+  },
   members: {
     summary: 'shows the members, or adds or removes a node while the cluster runs',
     operand: ['action', 'id'],

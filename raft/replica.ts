@@ -266,6 +266,11 @@ export class Replica<Result> {
     return this.#raft.transferLeadership(to)
   }
 
+  found(): boolean {
+    this.wake()
+    return this.#raft.found()
+  }
+
   setLearners(nodes: readonly NodeId[]): void {
     this.#input({ type: 'Learners', nodes })
   }

@@ -415,6 +415,7 @@ export class ClusterProcesses extends EventEmitter<ClusterEvents> {
       DATA_DIR: this.dataDir.nodeDir(id),
       ADVERTISE_URL: member.url,
       CLUSTER_SECRET: this.#secret,
+      NEW_CLUSTER: 'on',
       ...(this.ids.length === 1 && { PEER_WAIT_MS: '0' }), // no other node runs that could dial it
       PEER_TLS: 'off', // the links never leave this machine, and encryption costs CPU time
       NODE_COMPILE_CACHE: COMPILE_CACHE,

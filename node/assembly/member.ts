@@ -6,7 +6,13 @@ import { CAPABILITIES } from '../capabilities/index.ts'
 import { observedLog, observedStateMachine } from '../capabilities/operate/metrics/observed.ts'
 import { ClusterView } from '../capabilities/operate/overview/cluster-view.ts'
 import { ENTRY } from '../data-dir/entries.ts'
-import { keepLogWithStore, markCaughtUp, markedFork, markFork } from '../data-dir/marks.ts'
+import {
+  keepLogWithStore,
+  markCaughtUp,
+  markedFork,
+  markFork,
+  tracesIn,
+} from '../data-dir/marks.ts'
 import { DeadBuffers } from '../front/admission/dead-buffers.ts'
 import { nextTurn } from '../front/admission/turns.ts'
 import { EventLoopDelay } from '../front/metrics/event-loop-delay.ts'
@@ -48,6 +54,8 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
   const { config, around, meters, defer } = assembly
   const { storage, links } = parts
   const transport = links.forRaft(() => group.backend.formats.own)
+  const traces = (): string[] => tracesIn(storage.directory)
+  const awaitsFounding = !config.isRescue && (!config.foundsByItself || traces().length > 0)
   const settings = { ...raftSettings(config), checkpointBytes: storage.checkpointBytes }
   const onFirstCatchUp = (): void =>
     void endCatchUp(storage, group).catch((error) =>
@@ -65,14 +73,20 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
     nodeId: config.nodeId,
     peerUrls: new Map(config.peers.map((peer) => [peer.id, peer.url])),
     database: storage.database,
-    hadData: storage.hadData,
+    ...{ hadData: storage.hadData, traces },
     isRescue: config.isRescue,
     divergedFrom: config.isRescue ? null : markedFork(storage.directory),
     onFirstCatchUp: storage.isCatchingUp ? onFirstCatchUp : undefined,
     tenants: tenantsOf(CAPABILITIES),
     log: observedLog(storage.log, meters, around.monotonicMs),
     transport,
-    raft: { ...settings.raft, life: links.life, seed, spareStore: around.drawStoreId() },
+    raft: {
+      ...settings.raft,
+      awaitsFounding,
+      life: links.life,
+      seed,
+      spareStore: around.drawStoreId(),
+    },
     logFormatMax: config.logFormatMax,
     shard: config.shard?.number ?? null,
     ...fromLinks(links, transport),
@@ -98,10 +112,7 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
     newcomers: () => links.addresses.newcomers(),
     tell: (report) => transport.tell(report),
   })
-  view.gossip.attach('clock', backend.quorumClock)
-  view.gossip.attach('trips', backend.roundTrips)
-  view.gossip.attach('health', backend.health)
-  group.compareDigests(view.gossip)
+  attachAnnexes(group, view)
   links.serve(group, view)
   const delay = new EventLoopDelay(around.monotonicMs())
   const deadBuffers = new DeadBuffers()
@@ -113,6 +124,14 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
   })
   defer(() => sleeps.stop())
   return { ...group, transport, view, delay }
+}
+
+function attachAnnexes({ backend, compareDigests }: Group, { gossip }: ClusterView): void {
+  gossip.attach('clock', backend.quorumClock)
+  gossip.attach('trips', backend.roundTrips)
+  gossip.attach('health', backend.health)
+  gossip.attach('founding', backend.founding)
+  compareDigests(gossip)
 }
 
 function fromLinks(links: Links, transport: TcpTransport) {

@@ -72,6 +72,5 @@ function purposeOf({ config, around: { damage, drawStoreId } }: Assembly): Purpo
   if (config.isRescue)
     return { type: 'rescue', from: config.rescueFrom, hasFailed: damage !== undefined }
   if (damage !== undefined) return { type: 'repair', damage }
-  const hasPeers = config.peers.length > 1
-  return { type: 'serve', restoreFrom: config.restore.from, storeId: drawStoreId(), hasPeers }
+  return { type: 'serve', restoreFrom: config.restore.from, storeId: drawStoreId() }
 }

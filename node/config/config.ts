@@ -4,7 +4,7 @@
 import { showInput } from '../util/show-input.ts'
 import { oddityOf, type ReadFile, readFiles } from './files.ts'
 import { isSetByKubernetes, misspeltVariables } from './misspelt.ts'
-import { isLocalUrl, isLoopback } from './peers.ts'
+import { isLocalUrl } from './peers.ts'
 import { brokenRelations } from './relations.ts'
 import { type Config, toConfig } from './settings.ts'
 import { readShard } from './shard.ts'
@@ -78,11 +78,6 @@ function unlessUnset(env: Readonly<Record<string, string | undefined>>) {
 
 function warningsOf(config: Config): string[] {
   const warnings: string[] = []
-  if (!isLoopback(config.host) && config.clients === null) {
-    warnings.push(
-      'HOST can be reached from other machines and there is no CLIENTS_FILE: anyone there can read and publish everything',
-    )
-  }
   if (config.certificates?.clientCa && config.clients === null) {
     warnings.push(
       'TLS_CLIENT_CA_FILE has no effect without CLIENTS_FILE: a client without a certificate can do everything, too',

@@ -19,7 +19,7 @@ export const isNodeId = (text: string): boolean => ID.test(text)
 export const isPeerUrl = (url: string): boolean => typeof parsePeer(`n=${url}`) !== 'string'
 
 export function isLoopback(host: string): boolean {
-  return host === 'localhost' || host === '::1' || host.startsWith('127.')
+  return host === 'localhost' || host === '::1' || /^127(\.\d+){1,3}$/.test(host)
 }
 
 /** Whoever dials such a peer URL reaches their own machine. */

@@ -25,6 +25,7 @@ export function toConfig(
     ops: OPS_PORT === undefined ? null : { host: values.OPS_HOST, port: OPS_PORT },
     hooksAddress: HOOKS_PORT === undefined ? null : { host: HOOKS_HOST, port: HOOKS_PORT },
     dataDir: values.DATA_DIR ?? `./data/${values.NODE_ID}`,
+    foundsByItself: values.NEW_CLUSTER === 'on' || found.clusterSecret === null,
     restore: {
       from: values.RESTORE_FROM ?? null,
       to: values.RESTORE_TO ?? null,
@@ -39,6 +40,7 @@ export function toConfig(
       ...values.ALLOWED_HOSTS,
       ...(ADVERTISE_URL === undefined ? [] : [new URL(ADVERTISE_URL).hostname]),
     ],
+    isOpenAccess: values.OPEN_ACCESS === 'on',
     corsOrigins: values.CORS_ORIGINS,
     controlUrl: values.CONTROL_URL ?? null,
     ...found,

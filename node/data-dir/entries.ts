@@ -15,10 +15,12 @@ export const ENTRY = {
   repaired: 'state.repaired',
   /** The log and the store beside it are incomplete. It contains their store id. */
   restoring: 'restoring',
-  /** Keeps that id after a failure, since peers may have pinned it. */
+  /** Keeps that id after a restore that did not finish, since peers may have pinned it. */
   restoreFailed: '.restore-failed',
   /** The node began empty. Its state may still hold erased events, so it serves no reads. */
   catchingUp: 'catching-up',
+  /** The log was gone, and a start has deleted the rest of an unfinished operation. */
+  hadData: 'had-data',
   /** The node refuses to start even when no peer is there to tell it of its removal again. */
   removed: 'removed',
   /** The disposable DATA_DIR of a rescue. */
@@ -52,3 +54,10 @@ export const superseded = (number: number): string => `${ENTRY.damaged}.supersed
 
 export const isGivenUpStore = (name: string): boolean =>
   name === ENTRY.damaged || name === superseded(Number(/(?<!\d)\d+$/.exec(name)))
+
+const OF_A_NEW_NODE: readonly string[] = [ENTRY.lock, ENTRY.log, ENTRY.store, ENTRY.catchingUp]
+
+/** Beside an empty log, such an entry shows earlier data or an unfinished operation. */
+export const isTrace = (name: string): boolean =>
+  isGivenUpStore(name) ||
+  (Object.values<string>(ENTRY).includes(name) && !OF_A_NEW_NODE.includes(name))

@@ -8,6 +8,7 @@ import { liveTablesIn } from '../leveldb/manifest.ts'
 import { isDataFile } from '../leveldb/store-files.ts'
 import { ENTRY, isGivenUpStore } from './entries.ts'
 import type { Purpose, Rescue } from './steps.ts'
+import { isUnused } from './unused.ts'
 
 export interface Listing {
   readonly path: string
@@ -23,6 +24,8 @@ export interface Found extends Listing {
   readonly store: readonly string[]
   readonly converted: readonly string[]
   readonly isOfFirstRelease: boolean
+  /** For a restore: there is a log, but neither it nor the store has ever had an entry. */
+  readonly isUnused: boolean
   /** The store id of an earlier restore. It is empty if that has not come so far. */
   readonly restoreId: string
   /** For a rescue: the paths of the stores with data files among those that it may read. */
@@ -51,6 +54,7 @@ export async function look(path: string, purpose: Purpose): Promise<Found> {
   const mark = [ENTRY.restoreFailed, ENTRY.restoring].find((name) => names.includes(name))
   const isRescue = purpose.type === 'rescue'
   const mustCopyStore = isRescue && purpose.from === null && names.includes(ENTRY.log)
+  const wantsRestore = purpose.type === 'serve' && purpose.restoreFrom !== null
   const store = within(ENTRY.store)
   return {
     ...listing,
@@ -59,6 +63,7 @@ export async function look(path: string, purpose: Purpose): Promise<Found> {
     log: await within(ENTRY.log),
     converted: await within(ENTRY.converted),
     isOfFirstRelease: !isRescue && (await isOfFirstRelease(realFiles, at(ENTRY.log))),
+    isUnused: wantsRestore && names.includes(ENTRY.catchingUp) && (await isUnused(path, names)),
     restoreId: mark === undefined ? '' : await readFile(at(mark), 'utf8'),
     sources: isRescue
       ? await sourcesOf(purpose, [ENTRY.store, ...names.filter(isGivenUpStore)].map(at))

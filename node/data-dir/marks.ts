@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { parseSegmentName } from '../../raft/log/segment.ts'
-import { ENTRY, IN_STORE, isGivenUpStore } from './entries.ts'
+import { ENTRY, IN_STORE, isGivenUpStore, isTrace } from './entries.ts'
 import { execute } from './execute.ts'
 import { RemovedError } from './removed-error.ts'
 import type { Step } from './steps.ts'
@@ -20,7 +20,13 @@ export function refuseIfRemoved(dataDir: string): void {
 }
 
 export const markCaughtUp = (dataDir: string): Promise<void> =>
-  execute(dataDir, [['remove', ENTRY.catchingUp]])
+  execute(dataDir, [
+    ['remove', ENTRY.hadData],
+    ['remove', ENTRY.catchingUp],
+  ])
+
+/** While the log is empty, these entries keep the node from founding a cluster. */
+export const tracesIn = (dataDir: string): string[] => readdirSync(dataDir).filter(isTrace).sort()
 
 export const dropRescueCopy = (dataDir: string): Promise<void> =>
   execute(dataDir, [['remove', ENTRY.rescueCopy]])

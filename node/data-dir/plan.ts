@@ -5,7 +5,7 @@
 
 import { join } from 'node:path'
 import { parseSegmentName } from '../../raft/log/segment.ts'
-import { dropSuperseded, giveUpStore } from './copies.ts'
+import { discardStore, dropSuperseded, giveUpStore } from './copies.ts'
 import { ENTRY, IN_STORE } from './entries.ts'
 import type { Found, Listing } from './look.ts'
 import { copyForRescue } from './rescue-copy.ts'
@@ -14,7 +14,10 @@ import { type Plan, type Purpose, removalOf, type Serve, type Step } from './ste
 const { log, store, repairing, repaired, restoring, restoreFailed, converting, converted } = ENTRY
 
 const RULES: Record<Purpose['type'], readonly ((found: Found) => Step[])[]> = {
-  serve: [dropLeftovers, finishRepair, finishUpgrade, beginUpgrade, dropUnfinishedRestore],
+  serve: [
+    ...[keepTrace, dropLeftovers, finishRepair, finishUpgrade, beginUpgrade],
+    ...[dropUnfinishedRestore, dropUnused],
+  ],
   repair: [dropLeftovers, finishRepair, finishUpgrade, beginUpgrade],
   rescue: [dropLeftovers, finishRepair],
   fillCopy: [finishUpgrade, beginUpgrade],
@@ -46,6 +49,13 @@ export function refuseDanglingLinks({ path, danglingLinks }: Listing): void {
     `${join(path, link.name)} is a link that leads nowhere. Mount its volume, or delete the link if that is lost`,
     { cause: link.cause },
   )
+}
+
+/** A node deletes these entries by itself, and its next start would take the directory for a new one. */
+function keepTrace({ names, log }: Found): Step[] {
+  const isDoomed = [ENTRY.rescueCopy, repairing, ENTRY.discarded].some((one) => names.includes(one))
+  const isDue = isDoomed && log.length === 0 && !names.includes(ENTRY.hadData)
+  return isDue ? [['write', ENTRY.hadData, '']] : []
 }
 
 /** No purge would reach the events in them. */
@@ -107,6 +117,14 @@ function dropUnfinishedRestore(found: Found): Step[] {
   return removalOf(found.names, store, log)
 }
 
+/** A node that has only waited to be founded has a log and a store, which must not stop a restore. */
+function dropUnused({ names, isUnused }: Found): Step[] {
+  if (!isUnused) return []
+  if (names.includes(store)) return discardStore(names)
+  const { discarded } = ENTRY
+  return [...removalOf(names, discarded), ['rename', log, discarded], ['remove', discarded]]
+}
+
 function markIfEmpty(found: Found): Step[] {
   return found.log.length === 0 ? [['write', ENTRY.catchingUp, '']] : []
 }
@@ -114,7 +132,8 @@ function markIfEmpty(found: Found): Step[] {
 /** A restore writes only the log and the store, so no other entry is in its way. */
 function restoreIfEmpty({ names, restoreId }: Found, purpose: Serve): Step[] {
   const from = purpose.restoreFrom
-  if (from === null) return removalOf(names, restoring)
+  const giveUp: Step = ['rename', restoring, restoreFailed]
+  if (from === null) return names.includes(restoring) ? [giveUp] : []
   const data = [log, store].filter((name) => names.includes(name))
   if (data.length > 0)
     return [['info', 'RESTORE_FROM is not used: DATA_DIR has data', { found: data.join(', ') }]]
@@ -123,10 +142,6 @@ function restoreIfEmpty({ names, restoreId }: Found, purpose: Serve): Step[] {
   const steps: Step[] = [['run', { type: 'openBackup', from }]]
   if (names.includes(restoreFailed)) steps.push(['rename', restoreFailed, restoring])
   if (restoreId === '') steps.push(['write', restoring, storeId])
-  const onFailure: Step[] = [
-    ['remove', store],
-    ['remove', log],
-    purpose.hasPeers ? ['rename', restoring, restoreFailed] : ['remove', restoring],
-  ]
+  const onFailure: Step[] = [['remove', store], ['remove', log], giveUp]
   return [...steps, ['run', { type: 'restore', storeId }, onFailure], ['remove', restoring]]
 }

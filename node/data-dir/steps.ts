@@ -12,7 +12,6 @@ export interface Serve {
   readonly restoreFrom: string | null
   /** For a restore, unless an earlier attempt has left its own. */
   readonly storeId: string
-  readonly hasPeers: boolean
 }
 
 export interface Rescue {

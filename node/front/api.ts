@@ -126,6 +126,10 @@ export interface Backend {
   readRefusal(): SekaliError | null
   /** This node's disk is low, and the cluster has gone on without it. So nobody should wait here. */
   readonly isStalled: boolean
+  /** This node is empty and has met no cluster, so nobody should wait here. `readRefusal` says what to do. */
+  readonly awaitsFounding: boolean
+  /** `begin` returns why it has founded no cluster, or null. */
+  readonly founding: { begin(): SekaliError | null }
 
   readonly events: EventReader
   /**

@@ -25,6 +25,7 @@ import { WITNESS_WAIT_MS, type Witnesses } from '../peers/witness.ts'
 import { ClusterClock } from './cluster-clock.ts'
 import { FormatUpgrade, type FormatUpgradeOptions } from './format-upgrade.ts'
 import { AddressBook } from './membership/address-book.ts'
+import { Founding, type FoundingOptions } from './membership/founding.ts'
 import { Health, type HealthOptions } from './membership/health.ts'
 import { membersOf } from './membership/members.ts'
 import { Reconciler, type ReconcilerOptions } from './membership/reconciler.ts'
@@ -55,6 +56,7 @@ export type Consensus = Pick<
   | 'offer'
   | 'readChunk'
   | 'transferLeadership'
+  | 'found'
   | 'changeVoters'
   | 'setLearners'
   | 'checkpointSoon'
@@ -69,6 +71,7 @@ export interface BackendOptions
     Omit<FormatUpgradeOptions, 'propose' | 'members'>,
     Omit<PreferredLeaderOptions, 'staying'>,
     RollOptions,
+    FoundingOptions,
     HealthOptions,
     ThrottleOptions,
     ReconcilerOptions,
@@ -89,6 +92,7 @@ export class Backend implements Api {
   readonly quorumClock: QuorumClock
   readonly roundTrips: RoundTrips
   readonly roll: Roll
+  readonly founding: Founding
   readonly health: Health
   readonly throttle: Throttle
   readonly quickDuplicates: QuickDuplicates | null
@@ -131,6 +135,7 @@ export class Backend implements Api {
     const wishes = options.records.machine(MembersMachine)
     const roll = new Roll(options, replica, wishes)
     this.roll = roll
+    this.founding = new Founding(options, replica)
     this.throttle = new Throttle(options, () => roll.voters)
     this.roundTrips = new RoundTrips(options.nodeId, options.monotonicMs, () => roll.members)
     const roundTripMs = (peer: string): number | null => this.roundTrips.msOf(peer)
@@ -520,6 +525,10 @@ export class Backend implements Api {
   unready(): readonly UnreadyReason[] {
     const reasons = this.#readiness.reasons(this.standing().appliedIndex)
     return reasons.length > 0 || this.formats.isServed ? reasons : ['behind']
+  }
+
+  get awaitsFounding(): boolean {
+    return this.#replica.glance().awaitsFounding
   }
 
   get isStalled(): boolean {

@@ -11,6 +11,7 @@ import type { Glance } from '../../raft/core/types.ts'
 import type { Replica } from '../../raft/replica.ts'
 import { ENTRY } from '../data-dir/entries.ts'
 import type { Dispute } from '../peers/dispute.ts'
+import { awaitsFoundingText } from './membership/founding.ts'
 
 type Source = Pick<
   Replica<unknown>,
@@ -26,6 +27,8 @@ export interface ReadinessOptions {
   readonly reaches: (peer: string) => boolean
   readonly dispute?: Pick<Dispute, 'isInDoubt' | 'isContested' | 'isOutnumbered' | 'divergedFrom'>
   readonly isRescue?: boolean
+  /** As in FoundingOptions. */
+  readonly traces?: () => readonly string[]
   /** Given if the node began with an empty disk and has never caught up. Called when it has. */
   readonly onFirstCatchUp?: (() => void) | undefined
 }
@@ -96,8 +99,9 @@ export class Readiness {
     if (this.#replica.rebuilding) return this.#rebuilding().error()
     const disputed = this.#disputed()
     if (disputed !== null) return disputed.error()
-    const { contestedBy } = this.#replica.glance()
+    const { contestedBy, awaitsFounding, id } = this.#replica.glance()
     if (contestedBy !== null) return contested(contestedBy).error()
+    if (awaitsFounding) return this.#unfounded(id).error()
     if (this.#removedBy !== null) return new SekaliError('no_leader', removedText(this.#removedBy))
     return this.#hasEverCaughtUp ? null : new SekaliError('rebuilding', NEW_NODE)
   }
@@ -149,16 +153,22 @@ export class Readiness {
   }
 
   /** Why this node refuses writes that other nodes could take. */
-  #obstacles({ diskLow, clusterFull, contestedBy }: Glance): Obstacle[] {
+  #obstacles({ diskLow, clusterFull, contestedBy, awaitsFounding, id }: Glance): Obstacle[] {
     const obstacles: Obstacle[] = []
     if (this.#options.isRescue) obstacles.push(RESCUE)
     if (this.#replica.rebuilding) obstacles.push(this.#rebuilding())
     const disputed = this.#disputed()
     if (disputed !== null) obstacles.push(disputed)
     if (contestedBy !== null) obstacles.push(contested(contestedBy))
+    if (awaitsFounding) obstacles.push(this.#unfounded(id))
     if (diskLow && !clusterFull) obstacles.push(DISK_LOW)
     if (this.phase === 'stopping') obstacles.push(STOPPING)
     return obstacles
+  }
+
+  #unfounded(id: string): Obstacle {
+    const text = (): string => awaitsFoundingText(id, this.#options.traces?.()[0])
+    return { reason: 'no_leader', error: () => new SekaliError('no_leader', text()) }
   }
 
   /** A node that refuses the leader gets no snapshot, so its rebuild does not end. */

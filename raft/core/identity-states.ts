@@ -1,6 +1,7 @@
 // The states of a node's identity (raft/README.md, rule 4), and what every change of it must keep.
 //
-//   founding   It is named in PEERS of a new cluster, and waits until all founders have pinned it.
+//   founding   It is named in PEERS of a new cluster, and waits until all founders have pinned it
+//              and the cluster may be founded (rule 17).
 //   invited    It belongs to a running cluster, and votes when a config entry names its store.
 //   suspect    It may have forgotten promises, and votes when a config entry names its new store.
 //   member     It may vote.

@@ -4,6 +4,7 @@
 import type { RaftConfig, RaftStart } from './config.ts'
 import { checkChange, type IdentityState, stateAtStart } from './identity-states.ts'
 import type { RaftLog } from './log.ts'
+import { majority } from './quorum.ts'
 import {
   type EntryId,
   type Glance,
@@ -49,14 +50,17 @@ export class Identities {
   readonly #voters: Voters
   /** Who pins another store for this node, and how much it has applied. No such entry clears it. */
   readonly #outdatedUpTo = new Map<NodeId, Index>()
+  /** Never saved: what a founding leaves on the disk is a membership, which ends with that disk. */
+  #mayFound: boolean
 
-  constructor({ id, spareStore }: RaftConfig, start: RaftStart, log: RaftLog) {
+  constructor({ id, spareStore, awaitsFounding }: RaftConfig, start: RaftStart, log: RaftLog) {
     this.#self = id
     this.#identity = start.identity
     this.#state = stateAtStart(start.identity)
     this.#spareStore = spareStore
     this.#log = log
     this.#voters = new Voters(id, log)
+    this.#mayFound = awaitsFounding !== true || this.#hasBegunWithBackup
     // This node voted for `candidate` in `term`, so the candidate had saved this term on its disk.
     // If the candidate has a lower term now, it has lost data.
     const { term, vote: candidate } = start.hardState
@@ -247,8 +251,12 @@ export class Identities {
    * surviving nodes must neither make it a suspect nor lead it.
    */
   get #hasOwnHistory(): boolean {
-    const { member, configIndex, invited } = this.#identity
-    return member || (this.#log.base.index > 0 && configIndex === 0 && !invited)
+    return this.#identity.member || this.#hasBegunWithBackup
+  }
+
+  get #hasBegunWithBackup(): boolean {
+    const { configIndex, invited } = this.#identity
+    return this.#log.base.index > 0 && configIndex === 0 && !invited
   }
 
   get #knownConfigIndex(): Index {
@@ -266,16 +274,39 @@ export class Identities {
     return true
   }
 
+  get awaitsFounding(): boolean {
+    if (this.#mayFound || this.#log.last.index > 0) return false
+    const { members, member, invited } = this.#identity
+    // A single founder is a member from its start, so only its first entry shows the founding.
+    return this.#state === 'founding' || (member && !invited && members.length === 1)
+  }
+
+  /** A refused founding leaves no permission behind that could take effect later. */
+  get canFound(): boolean {
+    const { members } = this.#identity
+    // A founder whose empty disk was replaced is a suspect, which only a quorum can clear.
+    const known = members.filter((node) => node === this.#self || this.counts(node))
+    const hasQuorum = known.length >= majority(members.length)
+    return this.awaitsFounding && hasQuorum && this.#hasCaughtUpWithFounders
+  }
+
+  allowFounding(): void {
+    this.#mayFound = true
+  }
+
   becomesMember(): boolean {
-    if (this.#state !== 'founding') return false
-    // A founder must first hear from all other nodes and catch up with them. Then it may vote.
-    for (const node of this.#identity.members) {
-      if (node === this.#self) continue
-      const peerHadApplied = this.#appliedAtAnswer.get(node)
-      if (peerHadApplied === undefined || peerHadApplied > this.#log.applied) return false
-    }
+    if (this.#state !== 'founding' || !this.#mayFound) return false
+    if (!this.#hasCaughtUpWithFounders) return false
     this.#change('member', { ...this.#identity, member: true })
     return true
+  }
+
+  /** A founder must first hear from all other nodes and catch up with them. Then it may vote. */
+  get #hasCaughtUpWithFounders(): boolean {
+    return this.#identity.members.every(
+      (node) =>
+        node === this.#self || (this.#appliedAtAnswer.get(node) ?? Infinity) <= this.#log.applied,
+    )
   }
 
   #lacks(seen: Seen, term: Term): boolean {

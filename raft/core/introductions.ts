@@ -108,6 +108,12 @@ export class Introductions {
     return true
   }
 
+  /** An operator has asked for the founding, or a member has shown that it is over (rule 17). */
+  founded(): void {
+    this.#parts.identities.allowFounding()
+    this.caughtUp()
+  }
+
   caughtUp(): void {
     if (this.#parts.identities.becomesMember()) this.#parts.outgoing.note('became member')
   }

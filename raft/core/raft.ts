@@ -47,6 +47,9 @@ const TERM_IS_DURABLE: ReadonlySet<PeerMessage['type']> = new Set([
   'Heartbeat',
 ])
 
+/** A candidate or a leader sends these again and again, so they tell that the cluster is founded. */
+const SENDER_IS_MEMBER: ReadonlySet<PeerMessage['type']> = new Set(['PreVote', 'Heartbeat'])
+
 export class Raft {
   readonly #config: RaftConfig
   readonly #log: RaftLog
@@ -136,6 +139,13 @@ export class Raft {
     return this.#leader?.transfer(to) ?? false
   }
 
+  /** False, and without any effect, unless this node awaits that and all founders have pinned it. */
+  found(): boolean {
+    if (!this.#identities.canFound || this.#soleVoter.contestedBy !== null) return false
+    this.#introductions.founded()
+    return true
+  }
+
   /** False if this node may not do that now. A removed voter can stay as a learner. */
   changeVoters(change: 'add' | 'remove', node: NodeId): boolean {
     return this.#leader?.changeVoters(change, node) ?? false
@@ -207,6 +217,7 @@ export class Raft {
       diskLow: this.#persistence.diskLow,
       isOutpaced: this.#lags.isOutpaced,
       contestedBy: this.#soleVoter.contestedBy,
+      awaitsFounding: this.#identities.awaitsFounding,
       clusterFull: this.#leader?.replication.clusterFull ?? this.#follower.clusterFull,
     }
   }
@@ -214,6 +225,10 @@ export class Raft {
   /** A leader that this node ignores, while it has no other. */
   get forkedLeader(): NodeId | null {
     return this.#leaderId === null ? ([...this.#forked].at(-1) ?? null) : null
+  }
+
+  get #awaitsMember(): boolean {
+    return this.#config.awaitsFounding === true && !this.#identities.mayVote
   }
 
   get #term(): Term {
@@ -340,6 +355,7 @@ export class Raft {
     if (!this.#identities.isIntroducedTo(message.from))
       return this.#outgoing.send(message.from, { type: 'Introduce' })
     if (this.#forked.has(message.from)) return
+    if (this.#awaitsMember && SENDER_IS_MEMBER.has(message.type)) this.#introductions.founded()
     if (message.type === 'PreVote') return this.#roles.onPreVote(message)
     if (message.type === 'PreVoteResp' && message.granted)
       return this.#roles.onPreVoteGranted(message)

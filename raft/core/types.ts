@@ -329,6 +329,8 @@ export interface Glance {
   readonly isOutpaced: boolean
   /** This node has founded a cluster alone, but that peer has it as a member of another one. */
   readonly contestedBy: NodeId | null
+  /** Its log is empty, it has met no cluster, and nobody has told a founder to found one. */
+  readonly awaitsFounding: boolean
   readonly clusterFull: boolean
 }
 

@@ -58,7 +58,9 @@ export function foundingIdentity(store: StoreId, founders: readonly NodeId[]): I
 
 /** For an empty log: until the node belongs to a cluster, its settings may name another one. */
 export function identityFor(found: Identity, members: readonly NodeId[]): Identity {
-  const isSettled = found.member || found.invited || sameNames(members, found.members)
+  // A single founder without an entry has promised nothing to anybody.
+  const mayHaveVoted = found.member && found.members.length > 1
+  const isSettled = mayHaveVoted || found.invited || sameNames(members, found.members)
   return isSettled ? found : foundingIdentity(found.store, members)
 }
 

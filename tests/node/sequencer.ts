@@ -81,6 +81,10 @@ export class Sequencer {
   }
 
   /** Appends a config entry. */
+  found(): boolean {
+    return false
+  }
+
   changeVoters(voters: readonly string[]): void {
     const data = encodePins(voters.map((node) => ({ node, store: node })))
     const index = this.entries.length + 1
@@ -140,6 +144,7 @@ export class SequencedReplica implements Consensus {
   /** Its disk is slower than those of the others. */
   isOutpaced = false
   contestedBy: string | null = null
+  awaitsFounding = false
   leaderCommit = 0
   /** After each change, as a replica calls it after each turn. */
   onTurn: () => void = () => {}
@@ -274,6 +279,7 @@ export class SequencedReplica implements Consensus {
       diskLow: this.diskLow,
       isOutpaced: this.isOutpaced,
       contestedBy: this.contestedBy,
+      awaitsFounding: this.awaitsFounding,
       clusterFull: this.clusterFull,
     }
   }

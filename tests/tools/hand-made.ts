@@ -81,7 +81,7 @@ export async function machines() {
         .join()
       return launch([nodeProgram()], {
         ...{ NODE_ID: `n${machine}`, PEERS, PORT: ports(machine).port, DATA_DIR: dataOf(machine) },
-        ...{ CLUSTER_SECRET: 's'.repeat(40), DISK_RESERVE_BYTES: 0, ...env },
+        ...{ CLUSTER_SECRET: 's'.repeat(40), NEW_CLUSTER: 'on', DISK_RESERVE_BYTES: 0, ...env },
       })
     },
     async command(...words: string[]) {

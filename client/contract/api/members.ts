@@ -1,4 +1,4 @@
-// PUT and DELETE /members/ID: adding and removing nodes while the cluster runs.
+// POST /cluster founds a cluster. PUT and DELETE /members/ID add and remove nodes while it runs.
 
 import { z } from 'zod'
 import { type Member, mayFailSchema, membershipSchema } from './state.ts'
@@ -25,6 +25,16 @@ export const memberChangeSchema = z
   .meta({ id: 'MemberChange' })
 
 export type MemberChange = z.infer<typeof memberChangeSchema>
+
+export const foundingSchema = z
+  .object({
+    outcome: z.enum(['founded', 'exists']).meta({
+      description: 'With `exists`, the request has changed nothing.',
+    }),
+  })
+  .meta({ id: 'Founding' })
+
+export type Founding = z.infer<typeof foundingSchema>
 
 /** For how long after a change a node sends the members with its responses. */
 export const MEMBER_NEWS_MS = 60_000

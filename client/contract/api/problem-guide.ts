@@ -129,7 +129,7 @@ export const PROBLEM_GUIDE: Readonly<Record<ErrorCode, ProblemGuide>> = {
     'Read the value again, and then decide what to write.',
   ),
   not_connected: read(
-    'Only a node that is connected to the cluster can be added, and none has this id, or it has another `SHARD` or `SHARD_PLACES`. Nothing was changed.',
+    'Only a node that is connected to the cluster can be added, and none has this id, or it has another `SHARD` or `SHARD_PLACES`. A founding needs all nodes of `PEERS`. Nothing was changed.',
     'Check the id. Start the node with an empty `DATA_DIR`, the secret of the cluster, and `PEERS` that names itself and a member. `GET /cluster` then lists it as `waiting`.',
   ),
   id_was_removed: read(

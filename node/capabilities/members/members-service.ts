@@ -1,7 +1,7 @@
 // Turns the call of an operator into a wish in the log. What only links and reports can tell, who is
 // connected and who is away, is decided here and goes into the op, so that every replica applies the same.
 
-import type { MemberChange } from '../../../client/contract/api/members.ts'
+import type { Founding, MemberChange } from '../../../client/contract/api/members.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import { shardConflict, shardMark } from '../../config/shard.ts'
 import type { Node, Quorum } from '../../front/api.ts'
@@ -16,9 +16,22 @@ import { type Known, MEMBERS, type MembersOp } from './ops.ts'
 const VERDICT_MS = 1_000
 const VERDICT_LOOK_MS = 50
 
+const NO_FIRST_LEADER = 'the founding has begun, but there is no leader yet; repeat the request'
+
 export class MembersService extends RecordsService<MembersOp, MembersMachine, Node> {
   constructor(node: Node) {
     super(MEMBERS, MembersMachine, node)
+  }
+
+  /** Resolves when the cluster has a leader. `onBegun` is called only if this call founds it. */
+  async found(onBegun: () => void): Promise<Founding> {
+    const { backend } = this.node
+    const refusal = backend.founding.begin()
+    if (refusal?.code === 'not_connected') throw refusal
+    if (refusal === null) onBegun()
+    // A node with data may be about to elect a leader, or may just have founded the cluster itself.
+    if (await backend.linearize(this.deadline())) return { outcome: refusal ? 'exists' : 'founded' }
+    throw refusal ?? new SekaliError('outcome_unknown', NO_FIRST_LEADER)
   }
 
   async add(id: string, guard: Guard): Promise<MemberChange> {

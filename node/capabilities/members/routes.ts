@@ -1,8 +1,8 @@
-// The HTTP routes that add and remove nodes. members-machine.ts decides which wishes are stored.
+// The HTTP routes that found a cluster, and add and remove nodes. members-machine.ts decides which wishes are stored.
 
 import { type Context, Hono } from 'hono'
 import { z } from 'zod'
-import { memberChangeSchema } from '../../../client/contract/api/members.ts'
+import { foundingSchema, memberChangeSchema } from '../../../client/contract/api/members.ts'
 import { isNodeId, NODE_ID_RULE } from '../../config/peers.ts'
 import { Audit } from '../../front/access/audit.ts'
 import type { Node } from '../../front/api.ts'
@@ -24,6 +24,22 @@ export function membersRoutes(node: Node, service: MembersService) {
     return c.json(await audit.run(() => service[wish](member, c.get('guard'))))
   }
   return new Hono<Env>()
+    .post(
+      '/cluster',
+      route('operate', {
+        id: 'foundCluster',
+        summary: 'Found a new cluster',
+        description:
+          'All nodes of PEERS must be connected and empty. The response comes when the cluster has a leader. ' +
+          'You can safely repeat the request, also at another node.',
+        answer: foundingSchema,
+        problems: ['no_leader', 'not_connected', 'outcome_unknown'],
+      }),
+      async (c) => {
+        const audit = new Audit(node, c.get('caller'), 'found_cluster', {})
+        return c.json(await service.found(() => audit.done()))
+      },
+    )
     .put(
       '/members/:id',
       route('operate', {

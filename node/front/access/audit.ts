@@ -17,6 +17,7 @@ const MESSAGES = {
   set_rules: 'a client has asked to replace the rules of retention',
   discard: 'a client has asked to discard messages',
   remove_group: 'a client has asked to remove a group',
+  found_cluster: 'a client has asked to found the cluster',
   add_member: 'a client has asked to add a member',
   remove_member: 'a client has asked to remove a member',
 } as const

@@ -19,7 +19,8 @@ export async function refuseIfUnreadable({
   publishDeadlineMs,
 }: Pick<Node, 'backend' | 'monotonicMs' | 'publishDeadlineMs'>): Promise<void> {
   if (backend.readRefusal() === null) return
-  if (backend.members().length === 1 && backend.unready().join() === 'no_leader') {
+  const isAlone = backend.members().length === 1 && !backend.awaitsFounding
+  if (isAlone && backend.unready().join() === 'no_leader') {
     // There is no other node to ask, and a new single node is about to elect itself.
     await backend.linearize(monotonicMs() + publishDeadlineMs)
   } else if (isAboutToCatchUp(backend)) {
@@ -52,9 +53,10 @@ export async function waitUntilFresh(
 }
 
 export async function waitForEarlierWrites(
-  backend: Pick<Node['backend'], 'linearize' | 'isStalled'>,
+  backend: Pick<Node['backend'], 'linearize' | 'isStalled' | 'awaitsFounding' | 'readRefusal'>,
   deadlineMs: number,
 ): Promise<void> {
+  if (backend.awaitsFounding) throw backend.readRefusal()
   if (await backend.linearize(deadlineMs)) return
   refuseIfStalled(backend)
   throw new SekaliError(

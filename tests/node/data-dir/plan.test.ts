@@ -16,7 +16,7 @@ const OPTIONAL = [
   '.rescue-copy',
 ]
 const DISPOSABLE = /^(state\.(discarded|repairing)|restoring|\.rescue-copy)$/
-const SERVE = { type: 'serve', restoreFrom: null, storeId: OTHER, hasPeers: true }
+const SERVE = { type: 'serve', restoreFrom: null, storeId: OTHER }
 const PURPOSES = [
   SERVE,
   { ...SERVE, restoreFrom: 'backup' },

@@ -43,7 +43,6 @@ export async function restoreIfEmpty(options): Promise<void> {
   const { dataDir, from, logOptions, log } = options
   const purpose = {
     ...{ type: 'serve', restoreFrom: from, storeId: logOptions.drawStoreId() },
-    hasPeers: logOptions.members.length > 1,
   }
   try {
     await prepare(dataDir, purpose, { log, run: jobRunner(() => options) })
