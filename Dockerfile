@@ -1,5 +1,6 @@
 # One image for a node and for the commands: Node.js, the package `sekali`, and a few programs of Debian, such as a shell.
-# Without settings, it is a cluster of one node. Plain syntax, so that builders without BuildKit can read it, too.
+# With CLIENTS_FILE or OPEN_ACCESS=on as its only setting, it is a cluster of one node.
+# Plain syntax, so that builders without BuildKit can read it, too.
 
 FROM node:26-bookworm-slim AS build
 WORKDIR /build

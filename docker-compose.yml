@@ -36,6 +36,9 @@ x-environment: &environment
   # Names that only the network `peers` knows: a node cut off from it finds no way round through the clients' network.
   PEERS: n1=http://n1-peer:9001,n2=http://n2-peer:9001,n3=http://n3-peer:9001
   CLUSTER_SECRET_FILE: /secret/cluster
+  # This is a demo: empty volumes begin a new cluster, and no client needs a token.
+  NEW_CLUSTER: 'on'
+  OPEN_ACCESS: 'on'
 
 x-after-secret: &after-secret
   secret: { condition: service_completed_successfully }

@@ -1,5 +1,8 @@
 # Three nodes on Kubernetes. Fill in the image and the secret, then: kubectl apply -f kubernetes.yaml
 #
+# The pods of a new cluster run, but are not ready until you found it, once:
+#   kubectl exec sekali-0 -- env SEKALI_TOKEN="$SEKALI_TOKEN" sekali found --nodes http://127.0.0.1:8001
+#
 # Clients use http://sekali:8001. docs/operations/deployment.md, "With Kubernetes", has the rest.
 
 apiVersion: v1
@@ -9,6 +12,7 @@ metadata:
 stringData:
   # openssl rand -hex 32
   cluster: ''
+  # export SEKALI_TOKEN=$(CLIENTS_FILE=clients.json npx sekali client add operator --may operate)
   # CLIENTS_FILE=clients.json npx sekali client add NAME --publish 'orders.**'
   clients.json: |
     { "clients": [] }
@@ -53,7 +57,7 @@ spec:
   serviceName: sekali-nodes
   # PEERS names exactly these pods. To change them, see docs/operations/members.md.
   replicas: 3
-  # The first node is ready when it has found a second one.
+  # No node is ready before the others run.
   podManagementPolicy: Parallel
   # A rolling update ignores the disruption budget, and would delete a pod while another is not ready.
   # So a change takes effect when you evict the pods: docs/operations/deployment.md, "With Kubernetes".

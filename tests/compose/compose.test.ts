@@ -26,6 +26,7 @@ import {
 } from './project.ts'
 
 const IMAGE_BYTES_MAX = 200 * 1024 * 1024
+const OPEN = ['--env', 'OPEN_ACCESS=on']
 
 const run = promisify(execFile)
 const missing = await missingEngine()
@@ -136,13 +137,14 @@ describe.skipIf(missing !== null)('three containers', () => {
     expect(await docker('exec', await project.container('n1'), 'sh', '-c', script)).toBe('kept')
   })
 
-  test('have a small image, which alone is a healthy node though nothing is set', async ({
+  test('have a small image, which alone is a healthy node once it may be open to everybody', async ({
     onTestFinished,
   }) => {
     const image = await project.inspect('n1', '{{.Config.Image}}')
     const { basePort: port } = await leasePorts()
     const ports = ['--publish', `127.0.0.1:${port}:8001`]
-    const container = await docker('run', '--detach', '--read-only', ...ports, image)
+    await expect(docker('run', '--rm', image)).rejects.toThrow(/CLIENTS_FILE.*OPEN_ACCESS=on/)
+    const container = await docker('run', '--detach', '--read-only', ...OPEN, ...ports, image)
     onTestFinished(async () => void (await docker('rm', '--force', '--volumes', container)))
     const url = `http://127.0.0.1:${port}`
     const client = new NodeClient(url)
@@ -164,7 +166,7 @@ describe.skipIf(missing !== null)('three containers', () => {
     const image = await project.inspect('n1', '{{.Config.Image}}')
     const stall = 'Atomics.wait(new(Int32Array)(new(SharedArrayBuffer)(4)),0,0,4000)'
     const slowStart = ['--env', `NODE_OPTIONS=--import=data:text/javascript,${stall}`]
-    const container = await docker('run', '--detach', ...slowStart, image)
+    const container = await docker('run', '--detach', ...OPEN, ...slowStart, image)
     onTestFinished(async () => void (await docker('rm', '--force', '--volumes', container)))
 
     await expect(healthy(container)).resolves.toBeUndefined()

@@ -37,12 +37,14 @@ export interface SimulatedOptions {
 
 /** A running cluster with a leader. */
 export async function simulated(options: SimulatedOptions = {}): Promise<SimulatedCluster> {
-  const { seed = 1, nodes = 3, plan = {} } = options
-  const members = Array.from({ length: nodes }, (_, i) => `n${i + 1}`)
-  const tickRates = members.map(() => 1)
-  const cluster = new SimulatedCluster({ ...CALM_PLAN, seed, members, tickRates, ...plan })
+  const cluster = new SimulatedCluster(planOf(options))
   await cluster.started()
   return cluster
+}
+
+function planOf({ seed = 1, nodes = 3, plan = {} }: SimulatedOptions): Plan {
+  const members = Array.from({ length: nodes }, (_, i) => `n${i + 1}`)
+  return { ...CALM_PLAN, seed, members, tickRates: members.map(() => 1), ...plan }
 }
 
 export class SimulatedCluster {
@@ -50,6 +52,15 @@ export class SimulatedCluster {
 
   constructor(plan: Plan) {
     this.#simulation = new Simulation(plan, new Trace(true))
+  }
+
+  /** Of empty nodes, each of which awaits the founding. */
+  static unfounded(options: SimulatedOptions = {}): SimulatedCluster {
+    const { settings } = CALM_PLAN
+    const raft = { ...settings.raft, awaitsFounding: true }
+    const cluster = new SimulatedCluster({ ...planOf(options), settings: { ...settings, raft } })
+    cluster.#cluster.startAll()
+    return cluster
   }
 
   async started(): Promise<void> {
@@ -185,6 +196,15 @@ export class SimulatedCluster {
   }
 
   // ---- Use it ----
+
+  /** False if the node is down or refuses. */
+  found(id: NodeId): boolean {
+    this.#note(`${id} is asked to found the cluster`)
+    const { running, process } = this.node(id)
+    let hasBegun = false
+    if (running !== null) process.enter(() => (hasBegun = running.replica.found()))
+    return hasBegun
+  }
 
   /** One event through one node; resolves with its answer, or with what a client knows when none came. */
   publish(id: NodeId, topic: string, eventId: string, payload: object = {}): Promise<Answer> {

@@ -344,15 +344,25 @@ test('OPS_PORT is off unless it is set, and then on loopback', () => {
   expect(faults({ OPS_PORT: '8001' })).toEqual([expect.stringContaining('OPS_PORT')])
 })
 
-describe('what is allowed but worth a word', () => {
-  test('listening to clients on other machines that nobody has named', () => {
-    const open = { HOST: '0.0.0.0' }
+test.each(['0.0.0.0', '::', '10.0.0.1', '127.example.com'])(
+  'HOST=%s needs clients, or the word that it is open to everybody',
+  (HOST) => {
     const clients = () => ({ text: '{"clients":[]}', mode: 0o644 })
 
-    expect(read(open).warnings[0]).toContain('no CLIENTS_FILE')
-    expect(read({ ...open, CLIENTS_FILE: '/clients.json' }, clients).warnings).toEqual([])
-  })
+    expect(faults({ HOST })).toEqual([expect.stringMatching(/CLIENTS_FILE.*OPEN_ACCESS=on/)])
+    expect(faults({ HOST, OPEN_ACCESS: 'off' })).toHaveLength(1)
+    expect(read({ HOST, OPEN_ACCESS: 'on' }).warnings).toEqual([])
+    expect(read({ HOST, CLIENTS_FILE: '/clients.json' }, clients).warnings).toEqual([])
+  },
+)
 
+test('nodes with a secret found a cluster by themselves only with NEW_CLUSTER=on', () => {
+  expect(config().foundsByItself).toBe(true)
+  expect(config({ CLUSTER_SECRET: SECRET }).foundsByItself).toBe(false)
+  expect(config({ CLUSTER_SECRET: SECRET, NEW_CLUSTER: 'on' }).foundsByItself).toBe(true)
+})
+
+describe('what is allowed but worth a word', () => {
   test.each([
     [`\ufeff${SECRET}`, 'byte order mark'],
     [`"${SECRET}"`, 'quotation marks'],

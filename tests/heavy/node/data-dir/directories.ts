@@ -44,6 +44,8 @@ export async function writeSamples(start): Promise<void> {
     await saveBackup(url, sample('backup'))
     await publish(url, EVENTS_OF_BACKUP, EVENTS)
   })
+  // An older checkout founds a cluster here, and has no use for this sample.
+  await start(sample('unused'), { CLUSTER_SECRET: 's'.repeat(32) })
   const restore = { RESTORE_FROM: sample('backup') }
   await run('own', EVENTS, restore, (url) => publish(url, EVENTS_OF_BACKUP, EVENTS))
   await run('restored', EVENTS_OF_BACKUP, restore)
@@ -79,7 +81,7 @@ export function build(state: string) {
   const topOf = ({ name }) => name.split('/')[0]
   const isForeign = (part) => FOREIGN.test(topOf(part)) || part.content === 'unmounted'
   const hasEvents = (part) =>
-    !MARKS.test(part.name) && !isForeign(part) && !/half|empty|restored/.test(part.content)
+    !MARKS.test(part.name) && !isForeign(part) && !/half|empty|restored|unused/.test(part.content)
   const release = parts.find(({ content }) => isRelease(content))?.content
   return {
     ...{ dataDir, envFor },

@@ -8,6 +8,9 @@ import { watching } from './steps.ts'
 // Process 1 starts no thread to watch its writes, which would take most of the time of a start.
 Object.defineProperty(process, 'pid', { value: 1 })
 
+/** In the place of the number of events. */
+const WAITS = 'nothing'
+
 const POLL_MS = 20
 const QUIET = { debug() {}, info() {}, warn() {}, error() {}, audit() {}, flush() {} }
 const ENV = {
@@ -34,6 +37,8 @@ export async function nodeOf(checkout: string) {
     })
     const url = `http://127.0.0.1:${node.port}`
     const stats = async () => (await fetch(`${url}/stats`)).json()
+    const { detail } = await (await fetch(`${url}/readyz`)).json()
+    if (detail?.includes('sekali found')) return node.stop().then(() => WAITS)
     if (!config.isRescue) while (!(await fetch(`${url}/readyz`)).ok) await sleep(POLL_MS)
     await use?.(url)
     const { last_position } = await stats()

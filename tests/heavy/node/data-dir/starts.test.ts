@@ -30,7 +30,11 @@ const MENDED = {
   'first-release/log=first first-release/state=first + RESTORE_FROM': `serves 20 | \`${FIRST} log* state*\``,
   'restoring state=half notes + RESTORE_FROM': 'serves 20 | `log* notes state*`',
   // A node that drops an unfinished restore begins empty, so it is marked as catching up.
-  'restoring log=restored state=restored state.damaged': `${REFUSED} log* state* state.damaged\``,
+  'restoring log=restored state=restored state.damaged':
+    'exits with 10 | `.restore-failed* catching-up* log* state* state.damaged`',
+  // Nor does it found an empty cluster.
+  'restoring log=restored state=restored':
+    'serves nothing | `.restore-failed* catching-up* log* state*`',
   // These folders may hold the last copy.
   'state.damaged.superseded-2': `${REFUSED} log* state* state.damaged.superseded-2\``,
   'state.damaged.superseded-2 + RESCUE': 'serves 30 | `state.damaged.superseded-2`',
@@ -41,10 +45,26 @@ const MENDED = {
   'log=unmounted state': 'exits with 70 | `log state`',
 }
 
-const EXPECTED = RECORD.map((row) => {
-  const state = row.split('`')[1]
-  return state in MENDED ? `| \`${state}\` | ${MENDED[state]} |  |` : row
-})
+/** The states that the record lacks. */
+const ADDED = {
+  'state.repairing=half': 'serves nothing | `catching-up* had-data* log* state*`',
+  '.rescue-copy=half': 'serves nothing | `catching-up* had-data* log* state*`',
+  'state.discarded=half': 'serves nothing | `catching-up* had-data* log* state* state.discarded`',
+  '.restore-failed': 'serves nothing | `.restore-failed catching-up* log* state*`',
+  '.rescue-copy=half + RESTORE_FROM': 'serves 20 | `log* state*`',
+  'log=unused state=unused catching-up + RESTORE_FROM': 'serves 20 | `log* state*`',
+  'log=unused state catching-up + RESTORE_FROM': 'exits with 10 | `catching-up log state`',
+  'log state=unused catching-up + RESTORE_FROM': 'exits with 10 | `catching-up log state`',
+}
+
+const rowOf = (state: string, result: string) => `| \`${state}\` | ${result} |  |`
+const EXPECTED = [
+  ...RECORD.map((row) => {
+    const state = row.split('`')[1]
+    return state in MENDED ? rowOf(state, MENDED[state]) : row
+  }),
+  ...Object.entries(ADDED).map(([state, result]) => rowOf(state, result)),
+]
 
 test('each row that breaks an invariant is mended', () => {
   expect(EXPECTED.slice(1).filter((row) => !row.endsWith('|  |'))).toEqual([])

@@ -7,6 +7,7 @@
 //   first      the same, as the first release wrote them
 //   broken     the store without its file CURRENT
 //   restored   what a restore of the backup writes, which has 20 events
+//   unused     what a node leaves that has only waited to be founded
 //   half       an unfinished folder
 //   empty      an empty folder or file
 //   unmounted  a link to a volume that is not mounted
@@ -124,4 +125,19 @@ const RELEASES = [
   'f166053',
 ].map((release) => `log=${release} state=${release}`)
 
-export const STATES = [USUAL, LOSSES, REPAIRS, RESTORES, RESCUES, UPGRADES, LINKS, RELEASES].flat()
+/** These are newer than the record. */
+const FOUNDINGS = [
+  'state.repairing=half',
+  '.rescue-copy=half',
+  'state.discarded=half',
+  '.restore-failed',
+  '.rescue-copy=half + RESTORE_FROM',
+  'log=unused state=unused catching-up + RESTORE_FROM',
+  'log=unused state catching-up + RESTORE_FROM',
+  'log state=unused catching-up + RESTORE_FROM',
+]
+
+export const STATES = [
+  ...[USUAL, LOSSES, REPAIRS, RESTORES, RESCUES, UPGRADES, LINKS, RELEASES],
+  FOUNDINGS,
+].flat()

@@ -194,7 +194,7 @@ test('a file that is damaged or missing is named, and the directory stays empty'
 
       expect(error.message).toContain(name)
       expect(exitCodeOf(error)).toBe(EXIT.damagedLog)
-      expect(filesIn(directory)).toEqual([])
+      expect(filesIn(directory)).toEqual(['.restore-failed'])
     }
     writeFileSync(file, bytes)
   }
@@ -212,7 +212,7 @@ test('undamaged files with other events than the summary says are refused', asyn
   writeFileSync(path.join(foreign, 'state-30'), readFileSync(path.join(folder, 'state-30')))
 
   await expect(restoreIfEmpty(into(directory, foreign))).rejects.toThrow('of their summary')
-  expect(filesIn(directory)).toEqual([])
+  expect(filesIn(directory)).toEqual(['.restore-failed'])
 })
 
 test.each([
