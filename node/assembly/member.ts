@@ -55,8 +55,7 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
   const { storage, links } = parts
   const transport = links.forRaft(() => group.backend.formats.own)
   const traces = (): string[] => tracesIn(storage.directory)
-  const awaitsFounding = !config.isRescue && (!config.foundsByItself || traces().length > 0)
-  const settings = { ...raftSettings(config), checkpointBytes: storage.checkpointBytes }
+  const settings = { ...raftSettings(config, traces()), checkpointBytes: storage.checkpointBytes }
   const onFirstCatchUp = (): void =>
     void endCatchUp(storage, group).catch((error) =>
       around.log.error('DATA_DIR still has the mark of a new node', { error: String(error) }),
@@ -80,13 +79,7 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
     tenants: tenantsOf(CAPABILITIES),
     log: observedLog(storage.log, meters, around.monotonicMs),
     transport,
-    raft: {
-      ...settings.raft,
-      awaitsFounding,
-      life: links.life,
-      seed,
-      spareStore: around.drawStoreId(),
-    },
+    raft: { ...settings.raft, life: links.life, seed, spareStore: around.drawStoreId() },
     logFormatMax: config.logFormatMax,
     shard: config.shard?.number ?? null,
     ...fromLinks(links, transport),

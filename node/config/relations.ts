@@ -26,10 +26,6 @@ export function brokenRelations(config: Config): string[] {
     `PEER_HOST=${config.peerHost} can be reached from other machines, so CLUSTER_SECRET_FILE or CLUSTER_SECRET must be set, to at least ${SECRET_CHARACTERS_MIN} characters; \`openssl rand -hex 32\` makes a good one`,
   )
   must(
-    isLoopback(config.host) || config.clients !== null || config.isOpenAccess,
-    `HOST=${config.host} can be reached from other machines, so set CLIENTS_FILE to a file of clients, which \`sekali client add\` writes. Or set OPEN_ACCESS=on, and everybody who reaches the port can read, publish and erase everything`,
-  )
-  must(
     limits.electionTimeoutMs >= 10 * limits.heartbeatMs,
     'ELECTION_TIMEOUT_MS must be at least 10 × HEARTBEAT_MS, or a few lost heartbeats cause an election',
   )
@@ -90,7 +86,14 @@ export function brokenRelations(config: Config): string[] {
     config.ops === null || (config.ops.port !== config.port && config.ops.port !== config.peerPort),
     'OPS_PORT must be another port than those for clients and for peers',
   )
-  return [...broken, ...brokenLogsBody(config), ...brokenHooksPort(config)]
+  return [...broken, ...brokenAccess(config), ...brokenLogsBody(config), ...brokenHooksPort(config)]
+}
+
+function brokenAccess({ host, clients, isOpenAccess }: Config): string[] {
+  if (isLoopback(host) || clients !== null || isOpenAccess) return []
+  return [
+    `HOST=${host} can be reached from other machines, so set CLIENTS_FILE to a file of clients, which \`sekali client add\` writes. Or set OPEN_ACCESS=on, and everybody who reaches the port can read, publish and erase everything`,
+  ]
 }
 
 /** The default shrinks with the memory instead. */

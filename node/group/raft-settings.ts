@@ -34,7 +34,8 @@ export interface RaftSettings extends Pick<ReplicaOptions<never>, 'diskHangTicks
   readonly raft: Omit<RaftConfig, 'id' | 'life' | 'seed' | 'spareStore'>
 }
 
-export function raftSettings(config: Config): RaftSettings {
+/** `traces`: the entries of DATA_DIR that show earlier data or an unfinished operation. */
+export function raftSettings(config: Config, traces: readonly string[] = []): RaftSettings {
   const { limits, peers, clusterSecret, isRescue, quickDuplicates } = config
   const tickMs = Math.min(TICK_MS_MAX, limits.heartbeatMs)
   const ticks = (ms: number) => Math.max(1, Math.round(ms / tickMs))
@@ -45,6 +46,7 @@ export function raftSettings(config: Config): RaftSettings {
       startTicks: 2 * ticks(limits.heartbeatMs),
       electionTicks: ticks(limits.electionTimeoutMs),
       listenTicks: clusterSecret === null || isRescue ? 0 : Math.round(limits.peerWaitMs / tickMs),
+      awaitsFounding: !isRescue && (!config.foundsByItself || traces.length > 0),
       diskStallTicks: ticks(DISK_STALL_MS),
       commitSaveTicks: ticks(COMMIT_SAVE_MS),
       messageBytesMax: Math.min(

@@ -295,8 +295,8 @@ export class Identities {
   }
 
   becomesMember(): boolean {
-    if (this.#state !== 'founding' || !this.#mayFound) return false
-    if (!this.#hasCaughtUpWithFounders) return false
+    if (this.#state !== 'founding') return false
+    if (!this.#mayFound || !this.#hasCaughtUpWithFounders) return false
     this.#change('member', { ...this.#identity, member: true })
     return true
   }

@@ -57,7 +57,8 @@ export class SoleVoter {
   get mayStand(): boolean {
     const { config, identities } = this.#parts
     if (!this.isThisNode) return true
-    if (this.#contest !== null || identities.awaitsFounding) return false
+    if (identities.awaitsFounding) return false
+    if (this.#contest !== null) return false
     const { peers } = identities
     const hasHeardAll = peers.length > 0 && peers.every((peer) => identities.isIntroducedTo(peer))
     return hasHeardAll || this.#ticks >= (config.listenTicks ?? 0)

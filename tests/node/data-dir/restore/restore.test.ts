@@ -179,7 +179,7 @@ test('what was forgotten later does not come back with an older backup', async (
   ])
 })
 
-test('a file that is damaged or missing is named, and the directory stays empty', async () => {
+test('a file that is damaged or missing is named, and the directory keeps no data', async () => {
   const { folder } = await savedNode()
   for (const name of ['events-1-20', 'events-21-30', 'state-30']) {
     const file = path.join(folder, name)
@@ -194,7 +194,8 @@ test('a file that is damaged or missing is named, and the directory stays empty'
 
       expect(error.message).toContain(name)
       expect(exitCodeOf(error)).toBe(EXIT.damagedLog)
-      expect(filesIn(directory)).toEqual(['.restore-failed'])
+      // A damaged summary is found before the restore begins.
+      expect(filesIn(directory)).toEqual(name === 'state-30' ? [] : ['.restore-failed'])
     }
     writeFileSync(file, bytes)
   }

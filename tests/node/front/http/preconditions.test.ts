@@ -111,7 +111,7 @@ describe('a session', () => {
   ]
   /** A second application changes nothing: events have ids, and a token is never given out again. */
   const IDEMPOTENT =
-    /publish|logs|lines|hooks|loki|seen|renew|extend|nack|legacy_results|requeue_expired|purge/
+    /publish|logs|lines|hooks|loki|seen|renew|extend|nack|legacy_results|requeue_expired|cluster|purge/
 
   test.each(FENCED)('of an older epoch changes nothing: %s', async (request, body) => {
     const [node] = (await startNodes(3)) as [TestNode]
