@@ -31,7 +31,7 @@ export interface RaftConfig {
   readonly startTicks: number
   /** How long the only voter waits for other nodes after its start, before it elects itself. */
   readonly listenTicks?: number
-  /** With an empty log, this node founds no cluster until found() is called at one of the founders. */
+  /** With an empty log, this node founds no cluster until found() is called at some founder. */
   readonly awaitsFounding?: boolean
   readonly diskStallTicks: number
   /** After so long without a write, a new commit index gets a write of its own. */

@@ -47,7 +47,7 @@ const TERM_IS_DURABLE: ReadonlySet<PeerMessage['type']> = new Set([
   'Heartbeat',
 ])
 
-/** A candidate or a leader sends these again and again, so they tell that the cluster is founded. */
+/** Only members send these, and again and again, so they tell that the cluster is founded. */
 const SENDER_IS_MEMBER: ReadonlySet<PeerMessage['type']> = new Set(['PreVote', 'Heartbeat'])
 
 export class Raft {
@@ -139,7 +139,7 @@ export class Raft {
     return this.#leader?.transfer(to) ?? false
   }
 
-  /** False, and without any effect, unless this node awaits that and all founders have pinned it. */
+  /** False, and without effect, unless this node awaits that and all founders have pinned it. */
   found(): boolean {
     if (!this.#identities.canFound || this.#soleVoter.contestedBy !== null) return false
     this.#introductions.founded()
