@@ -396,7 +396,7 @@ export const COMMANDS = /** @type {const} */ ({
       cache: ['PATTERN,…', 'with add: keys of the cache that it may use'],
       forget: ['PATTERN,…', 'with add: topics that it may erase, and set rules of retention for'],
       sources: ['SOURCE,…', 'with add: sources of the CloudEvents that it may publish'],
-      may: ['ROLE,…', 'with add: observe, forget (in all topics), operate'],
+      may: ['ROLE,…', 'with add: observe, backup, forget (in all topics), operate'],
       'events-per-second': [
         'N',
         'with add: the most events that it may publish at each node (no limit)',

@@ -14,7 +14,7 @@ export const PATTERN_RIGHTS = ['publish', 'read', 'work', 'lock', 'cache', 'forg
 export type PatternRight = (typeof PATTERN_RIGHTS)[number]
 
 /** Rights without patterns, in the field `may`. The role `forget` is that right for `**`. */
-export const ROLES = ['observe', 'forget', 'operate'] as const
+export const ROLES = ['observe', 'backup', 'forget', 'operate'] as const
 export type Role = (typeof ROLES)[number]
 
 const CLIENTS_MAX = 1_000

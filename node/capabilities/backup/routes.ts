@@ -27,14 +27,14 @@ export function backupRoutes(node: Node) {
   let running = 0
   return new Hono<Env>().get(
     '/backup',
-    route('operate', {
+    route('backup', {
       id: 'getBackup',
       summary: 'Everything that is stored, or only what is new',
       description:
         'For `sekali backup`, which checks the stream and writes it into a folder. The stream has all events after ' +
         '`after`, then all locks, the queue and the cache, and at its end a summary. It has no content that ' +
-        'was forgotten before the request. It also needs the right ' +
-        '`read` for `**`. With the header `Sekali-Backup-Format: 3`, the events may come compressed.',
+        'was forgotten before the request. A client with `operate`, and `read` for `**`, has the right ' +
+        '`backup` too. With the header `Sekali-Backup-Format: 3`, the events may come compressed.',
       answers: {
         200: {
           description: 'Frames, as client/contract/files/backup.ts describes them.',
@@ -46,7 +46,6 @@ export function backupRoutes(node: Node) {
     query(backupQuerySchema, { after: 0 }),
     async (c) => {
       const { after, ...freshness } = c.req.valid('query')
-      c.get('caller').need('read', '**', 'topic')
       if (running === BACKUPS_MAX) {
         throw new SekaliError('overloaded', `this node is sending ${running} backups already`, {
           limit: { name: 'backupsMax', value: BACKUPS_MAX },
@@ -91,7 +90,7 @@ async function* untilFailure(
 ) {
   try {
     for await (const frame of frames) {
-      caller.needStill('read', '**', 'topic')
+      caller.needStillRole('backup')
       yield frame
     }
   } catch (error) {

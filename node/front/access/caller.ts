@@ -123,6 +123,12 @@ export class Caller {
     throw this.#forbidden(`${ACTIONS[right]} ${showInput(nameOrPattern)}`, field)
   }
 
+  needStillRole(role: Role): void {
+    const client = this.#findAgain()
+    if (client instanceof SekaliError) throw client
+    if (!client.has(role)) throw this.#forbidden(`do this, which needs the right "${role}"`)
+  }
+
   #forbidden(action: string, field?: string, index?: number): SekaliError {
     return this.#client.usage.refusal('forbidden', `${this.name} may not ${action}`, {
       ...(field !== undefined && { field }),

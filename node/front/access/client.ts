@@ -31,7 +31,8 @@ export class Client {
       PATTERN_RIGHTS.map((right) => [right, new Patterns(rights[right])]),
     ) as Record<PatternRight, Patterns>
     this.#sources = record.sources
-    this.#roles = new Set(record.may)
+    const operatesAndReadsAll = record.may.includes('operate') && this.may('read', '**')
+    this.#roles = new Set(operatesAndReadsAll ? [...record.may, 'backup'] : record.may)
   }
 
   has(right: PatternRight | Role): boolean {

@@ -52,7 +52,7 @@ test.each([
     { clients: [{ name: 'a', may: ['all'], limits: { streams: 0 }, sources: [''] }] },
     [
       'clients[0].sources[0]: must not be empty',
-      'clients[0].may[0]: must be one of observe, forget, operate',
+      'clients[0].may[0]: must be one of observe, backup, forget, operate',
       'clients[0].limits.streams: must be a whole number from 1 to 1000000',
     ],
   ],

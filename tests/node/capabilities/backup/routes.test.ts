@@ -6,10 +6,11 @@ import { hashToken } from '../../../../node/front/access/access.ts'
 import { StoreDamagedError } from '../../../../node/leveldb/store-errors.ts'
 import { startNode } from '../../harness.ts'
 
-test('a backup needs the right to operate, and to read everything', async () => {
+test('a backup needs the right `backup`, or those to operate and to read everything', async () => {
   const node = await startNode()
   const tokens = (name: string) => [{ sha256: hashToken(name) }]
   const clients = [
+    { name: 'backup', may: ['backup'] },
     { name: 'both', may: ['operate'], read: ['**'] },
     { name: 'some', may: ['operate'], read: ['orders.**'] },
     { name: 'reader', read: ['**'] },
@@ -22,7 +23,7 @@ test('a backup needs the right to operate, and to read everything', async () => 
     statuses.push((await node.request('/backup', { method: 'HEAD', headers })).status)
   }
 
-  expect(statuses).toEqual([200, 403, 403])
+  expect(statuses).toEqual([200, 200, 403, 403])
 })
 
 test('a backup begins only where an earlier one can have ended', async () => {

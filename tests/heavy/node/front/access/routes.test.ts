@@ -44,9 +44,6 @@ async function restrictedNode(): Promise<TestNode> {
 /** Their examples name nothing that a right could be missing for: a token that nobody holds is of no resource. */
 const NAMES_NOTHING: readonly string[] = ['POST /locks/renew', 'POST /purge', 'POST /queue/extend']
 
-/** One right alone is not enough for it; tests/node/capabilities/backup/routes.test.ts has its own clients. */
-const NEEDS_TWO: readonly string[] = ['GET /backup']
-
 /** Any one of these is enough. */
 const TAKES_EITHER = {
   'GET /queue/groups': ['read', 'work', 'observe'],
@@ -86,11 +83,26 @@ describe('every route × every right', () => {
       expect(answered).toEqual(RIGHTS)
       expect(isRefused(stranger)).toBe(false)
     } else {
-      expect(answered).toEqual(NEEDS_TWO.includes(route) ? [] : [needs])
+      expect(answered).toEqual([needs])
       expect(stranger).toBe(403)
     }
     if (needs === 'nothing') expect(isRefused(nobody)).toBe(false)
     else expect(nobody).toBe(401)
+  })
+
+  test('the right `backup` opens no route that changes anything', async () => {
+    const node = await restrictedNode()
+    const changing = ROUTES.filter(
+      (route) => !route.startsWith('GET ') && OPERATIONS[route]!.needs !== 'nothing',
+    )
+
+    const answered: string[] = []
+    for (const route of changing) {
+      if (!isRefused(await statusFor(node, route, 'backup'))) answered.push(route)
+    }
+
+    expect(changing).toContain('POST /publish')
+    expect(answered).toEqual([])
   })
 
   test.each(
