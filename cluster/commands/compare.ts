@@ -2,7 +2,8 @@
 // they can be compared.
 //
 // Exit code 0: nothing differs. Exit code 1: a digest or a counter differs at the same applied
-// index, or a node does not answer in time. It only reads, so it can run while clients publish.
+// index, a node has other clients or hooks, or a node does not answer in time. It only reads, so it
+// can run while clients publish.
 //
 // Like `check`, it follows changes of members. It leaves out a node that waits to be added, and a silent URL if
 // all members respond elsewhere.

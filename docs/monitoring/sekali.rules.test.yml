@@ -544,6 +544,20 @@ tests:
         exp_samples:
           - { labels: 'ALERTS{alertname="SekaliSettingsFileFaulty", alertstate="firing", instance="n1", job="sekali", severity="warning", variable="CLIENTS_FILE"}', value: 1 }
 
+  # SekaliSettingsFileDiffers: for five minutes, which is longer than a rollout
+  - interval: 15s
+    input_series:
+      - { series: 'sekali_settings_file_differs{job="sekali", instance="n1", variable="HOOKS_FILE"}', values: '0 1x40' }
+      - { series: 'sekali_settings_file_differs{job="sekali", instance="n2", variable="CLIENTS_FILE"}', values: '0 1x12 0x30' }
+    promql_expr_test:
+      - expr: ALERTS{alertname="SekaliSettingsFileDiffers", alertstate="firing"}
+        eval_time: 4m
+        exp_samples: []
+      - expr: ALERTS{alertname="SekaliSettingsFileDiffers", alertstate="firing"}
+        eval_time: 7m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="SekaliSettingsFileDiffers", alertstate="firing", instance="n1", job="sekali", severity="warning", variable="HOOKS_FILE"}', value: 1 }
+
   # SekaliDiskNearlyFull: less than a tenth is left, for five minutes
   - interval: 15s
     input_series:

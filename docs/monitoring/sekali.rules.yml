@@ -459,6 +459,17 @@ groups:
           description: 'The settings from before stay in force. A restart would fail.'
           runbook: The node's log has a line for each fault. Correct the file; it is read again by itself.
 
+      - alert: SekaliSettingsFileDiffers
+        expr: sekali_settings_file_differs == 1
+        for: 5m
+        keep_firing_for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The {{ $labels.variable }} of {{ $labels.instance }} is not that of most voters.'
+          description: 'A new token or hook may fail there, and the old secret of a hook may still work.'
+          runbook: Copy the same file to all nodes. `sekali compare` shows when they agree.
+
       - alert: SekaliDiskNearlyFull
         expr: sekali_disk_free_bytes / sekali_disk_size_bytes < 0.1
         for: 5m

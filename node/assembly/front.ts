@@ -10,6 +10,8 @@ import { FileWatch } from '../config/file-watch.ts'
 import type { Config } from '../config/settings.ts'
 import { TlsFiles } from '../config/tls-files.ts'
 import { Access } from '../front/access/access.ts'
+import { hookDigestsOf } from '../front/access/hook-digests.ts'
+import { VoterFiles } from '../front/access/voter-files.ts'
 import { Admission } from '../front/admission/admission.ts'
 import { Memory } from '../front/admission/memory.ts'
 import { Reading } from '../front/admission/reading.ts'
@@ -29,7 +31,11 @@ type Around = Pick<Node, 'wallMs' | 'monotonicMs' | 'random'> & {
 }
 
 type OwnInstruments =
-  'version' | 'settingsFileIsCurrent' | 'certificateExpiryMs' | 'clientCaExpiryMs'
+  | 'version'
+  | 'settingsFileIsCurrent'
+  | 'settingsFileDiffers'
+  | 'certificateExpiryMs'
+  | 'clientCaExpiryMs'
 
 interface Behind extends Pick<Node, 'view' | 'meters'> {
   readonly backend: Backend
@@ -51,9 +57,8 @@ export interface Front {
 export function openFront(config: Config, around: Around, behind: Behind): Front {
   const { limits, shard } = config
   const { backend, instruments } = behind
-  const access = new Access(around, shard)
   const files = new FileWatch(around.log)
-  watchClients(config, files, access)
+  const { access, hooks, voterFiles } = openAccess(config, around, behind, files)
   const tls = config.certificates && new TlsFiles(config.certificates, around)
   const turns = new Turns(around.monotonicMs)
   const memory = new Memory(limits.pendingBytesMax)
@@ -64,7 +69,7 @@ export function openFront(config: Config, around: Around, behind: Behind): Front
     limits,
     descriptors: descriptorsFor(config, around.log),
     access,
-    hooks: watchHooks(config, files),
+    hooks,
     admission: new Admission(limits.pendingRequestsMax, memory),
     memory,
     reading: new Reading(turns),
@@ -74,6 +79,7 @@ export function openFront(config: Config, around: Around, behind: Behind): Front
       ...instruments,
       version: around.version,
       settingsFileIsCurrent: () => files.current,
+      settingsFileDiffers: () => voterFiles.differing(),
       certificateExpiryMs: () => tls && expiryOf(tls.own),
       clientCaExpiryMs: () => tls?.authorities?.expiryMs ?? null,
     },
@@ -100,9 +106,9 @@ export function openFront(config: Config, around: Around, behind: Behind): Front
   const opsServer = createApiServer(opsApi, httpApi.ops, OPS_CONNECTIONS_MAX)
   return {
     listen: async () => {
-      const { ops, hooksAddress: hooks } = config
+      const { ops, hooksAddress } = config
       if (ops !== null) await opsServer.listen(ops.host, ops.port)
-      if (hooks !== null) await hooksServer.listen(hooks.host, hooks.port)
+      if (hooksAddress !== null) await hooksServer.listen(hooksAddress.host, hooksAddress.port)
       return server.listen(config.host, config.port)
     },
     memory,
@@ -133,6 +139,18 @@ function descriptorsFor({ limits, hooksAddress }: Config, log: Node['log']): Nod
   return PROCESS_DESCRIPTORS
 }
 
+function openAccess(config: Config, around: Around, { backend, view }: Behind, files: FileWatch) {
+  const access = new Access(around, config.shard)
+  watchClients(config, files, access)
+  const { hooks, hookDigests } = watchHooks(config, files)
+  const voterFiles = new VoterFiles({
+    ...{ nodeId: config.nodeId, access, hookDigests, monotonicMs: around.monotonicMs },
+    voters: () => backend.voters(),
+  })
+  view.gossip.attach('files', voterFiles)
+  return { access, hooks, voterFiles }
+}
+
 function watchClients({ clients }: Config, files: FileWatch, access: Access): void {
   if (clients === null) return
   access.replace(clients.records)
@@ -141,13 +159,17 @@ function watchClients({ clients }: Config, files: FileWatch, access: Access): vo
   })
 }
 
-function watchHooks({ hooks }: Config, files: FileWatch): Node['hooks'] {
-  const byName = (records: readonly Hook[]) => new Map(records.map((hook) => [hook.name, hook]))
-  let current = byName(hooks?.records ?? [])
+function watchHooks({ hooks, clusterSecret, clusterSecretAlso }: Config, files: FileWatch) {
+  const keys = [clusterSecret ?? '', ...(clusterSecretAlso === null ? [] : [clusterSecretAlso])]
+  const take = (records: readonly Hook[]) => ({
+    byName: new Map(records.map((hook) => [hook.name, hook])),
+    digests: hookDigestsOf(records, keys),
+  })
+  let current = take(hooks?.records ?? [])
   if (hooks !== null) {
     files.add('HOOKS_FILE', hooks.file, async () => {
-      current = byName(readHooks(await readFile(hooks.file, 'utf8')))
+      current = take(readHooks(await readFile(hooks.file, 'utf8')))
     })
   }
-  return () => current
+  return { hooks: () => current.byName, hookDigests: () => current.digests }
 }

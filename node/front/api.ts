@@ -250,6 +250,8 @@ interface Instruments {
   certificateExpiryMs(): number | null
   clientCaExpiryMs(): number | null
   settingsFileIsCurrent(): ReadonlyMap<string, boolean>
+  /** For CLIENTS_FILE and HOOKS_FILE: whether its content is not that of most voters. */
+  settingsFileDiffers(): Readonly<Record<string, boolean>>
   readonly diskReserveBytes: number
   scrub(): ScrubReport
   /** A capability may add its own. */

@@ -264,6 +264,7 @@ async function startNodeIn(
       clientCaExpiryMs: () => Date.parse('2030-01-01T00:00:00Z'),
       certificateExpiryMs: () => Date.parse('2027-01-01T00:00:00Z'),
       settingsFileIsCurrent: () => new Map([['CLIENTS_FILE', true]]),
+      settingsFileDiffers: () => ({ CLIENTS_FILE: false, HOOKS_FILE: false }),
       diskReserveBytes: 50,
       scrub: () => ({ lastEndMs: Date.parse('2026-12-24T00:00:00Z'), progress: 0.25 }),
       pressure: () => 0,

@@ -80,6 +80,10 @@ export const statsSchema = z
           description:
             'A peer with another history. This node keeps its data, and serves at most a local backup.',
         }),
+        differing_files: z.array(z.string()).optional().meta({
+          description:
+            'CLIENTS_FILE or HOOKS_FILE, if its content at this node is not that of most connected voters.',
+        }),
         disk_low: z.boolean().optional().meta({
           description:
             'The disk has less room than DISK_RESERVE_BYTES, so this node gets no new events.',

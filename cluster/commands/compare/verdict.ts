@@ -97,7 +97,12 @@ export function judge(
   const answering = views.filter((view) => view.latest !== null)
   const notes: string[] = []
   const forks = answering.flatMap(forkOf)
-  const faults = [...forks, ...sameNodeTwice(answering), ...answering.flatMap(contradictions)]
+  const faults = [
+    ...forks,
+    ...sameNodeTwice(answering),
+    ...answering.flatMap(contradictions),
+    ...answering.flatMap(differingFiles),
+  ]
 
   for (const { url, latest, failure } of views) {
     if (latest !== null) continue
@@ -165,6 +170,13 @@ function forkOf({ url, latest }: NodeHistory): string[] {
   return [
     `FORKED: ${id} has another history than ${node.diverged_from}, and may have the last copy of acknowledged events. ${remedy}`,
   ]
+}
+
+function differingFiles({ latest }: NodeHistory): string[] {
+  const { node_id: id, node } = latest!
+  return (node?.differing_files ?? []).map(
+    (variable) => `DIFFERENT: the ${variable} of ${id} is not that of most voters`,
+  )
 }
 
 /** Finds counters of one node that do not fit together. */

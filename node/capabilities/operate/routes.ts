@@ -217,6 +217,9 @@ function statsOf(
   const { lastEndMs, progress } = instruments.scrub()
   const { topics, topicsTotal, stateDigest } = backend.events.stats()
   const { forwarded, standing, diskLow, lastTerm, lastIndex } = backend.process()
+  const differing = Object.entries(instruments.settingsFileDiffers()).flatMap(([name, differs]) =>
+    differs ? [name] : [],
+  )
   const figures = figuresOf(backend)
   figures.received += unlogged ?? 0
   figures.duplicate_dropped += unlogged ?? 0
@@ -238,6 +241,7 @@ function statsOf(
       standing,
       last_entry: { term: lastTerm, index: lastIndex },
       ...(backend.divergedFrom !== null && { diverged_from: backend.divergedFrom }),
+      ...(differing.length > 0 && { differing_files: differing }),
       disk_low: diskLow,
       event_loop_delay_ms: instruments.eventLoopDelayMs(),
       scrub: {

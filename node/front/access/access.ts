@@ -1,6 +1,6 @@
 // Finds out which client sent a request, by the token or the certificate of the request. The file
 // CLIENTS_FILE lists all clients with their rights and limits. Without this file, everybody may do
-// everything.
+// everything. But in either case, a node grants nothing that a majority of the voters refuses.
 
 import { hash } from 'node:crypto'
 import type { Shard } from '../../../client/contract/api/shards.ts'
@@ -12,15 +12,12 @@ import {
 } from '../../../client/contract/files/clients-file.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import { Caller } from './caller.ts'
-import { Client } from './client.ts'
+import { Client, type Rights } from './client.ts'
 import type { ClientCertificate } from './client-certificate.ts'
+import { ClientList, keyOf, partsOf, type Shown } from './client-list.ts'
 import { ShardGuard } from './shard-guard.ts'
 import { Usage } from './usage.ts'
-
-interface Grant {
-  readonly client: Client
-  readonly untilMs: number
-}
+import { afterVeto } from './veto.ts'
 
 interface Credentials {
   readonly authorization: string | undefined
@@ -30,6 +27,12 @@ interface Credentials {
 export interface Clocks {
   readonly wallMs: () => number
   readonly monotonicMs: () => number
+}
+
+/** The lists of the other voters, as far as they have one, and how many of all voters are a majority. */
+export interface VoterLists {
+  readonly lists: readonly ClientList[]
+  readonly majority: number
 }
 
 const recordOf = (name: string, patterns: string[], sources: string[], may: Role[]) => ({
@@ -42,26 +45,28 @@ const NOBODY = recordOf('nobody', [], [], [])
 
 export class Access {
   readonly nobody: Caller
-  /** Has all rights, within this shard. */
+  /** Has all rights, within this shard, whatever the voters say. */
   readonly everybody: Caller
   readonly #clocks: Clocks
   readonly #shard: ShardGuard | null
-  #byTokenHash: ReadonlyMap<string, Grant> | null = null
-  #byName: ReadonlyMap<string, Client> = new Map()
+  /** The client of each request while this node has no list. */
+  readonly #anybody: Client
+  #list: ClientList | null = null
+  #voters: VoterLists = { lists: [], majority: 1 }
+  /** Those of the voters' lists that differ from this node's. Empty unless they are a majority. */
+  #opposing: readonly ClientList[] = []
 
   constructor(clocks: Clocks, shard: Shard | null = null) {
     this.#clocks = clocks
     this.#shard = shard && new ShardGuard(shard)
-    const lasting = (record: typeof EVERYBODY) => {
-      const client = new Client(record, new Usage(clocks.monotonicMs))
-      return new Caller(client, () => client, this.#shard)
-    }
-    this.everybody = lasting(EVERYBODY)
-    this.nobody = lasting(NOBODY)
+    this.#anybody = new Client(EVERYBODY, new Usage(clocks.monotonicMs))
+    const lasting = (client: Client) => new Caller(client, () => client, this.#shard)
+    this.everybody = lasting(this.#anybody)
+    this.nobody = lasting(new Client(NOBODY, new Usage(clocks.monotonicMs)))
   }
 
   refusals(): { labels: { client: string; code: string }; value: number }[] {
-    return [...this.#byName.values()].flatMap(({ name, usage }) =>
+    return [...(this.#list?.byName.values() ?? [])].flatMap(({ name, usage }) =>
       Object.entries(usage.refusals).map(([code, value]) => ({
         labels: { client: name, code },
         value,
@@ -70,60 +75,47 @@ export class Access {
   }
 
   get knowsClients(): boolean {
-    return this.#byTokenHash !== null
+    return this.#list !== null
+  }
+
+  /** A new object after each replace(). */
+  get list(): ClientList | null {
+    return this.#list
   }
 
   replace(records: readonly ClientRecord[]): void {
-    const byToken = new Map<string, Grant>()
-    const byName = new Map<string, Client>()
-    for (const record of records) {
-      const usage = this.#byName.get(record.name)?.usage ?? new Usage(this.#clocks.monotonicMs)
-      const client = new Client(record, usage)
-      byName.set(record.name, client)
-      for (const { sha256, until } of record.tokens) {
-        const untilMs = until === undefined ? Number.POSITIVE_INFINITY : Date.parse(until)
-        byToken.set(sha256, { client, untilMs })
-      }
-    }
-    this.#byTokenHash = byToken
-    this.#byName = byName
+    const usageOf = (name: string) =>
+      this.#list?.byName.get(name)?.usage ?? new Usage(this.#clocks.monotonicMs)
+    this.#list = new ClientList(partsOf(records), usageOf)
+    this.heed(this.#voters)
   }
 
-  /** If the token is wrong, the error does not say why, so that it cannot help an attacker. */
+  heed(voters: VoterLists): void {
+    const differing = voters.lists.filter(({ digest }) => digest !== this.#list?.digest)
+    this.#voters = voters
+    this.#opposing = differing.length >= voters.majority ? differing : []
+  }
+
   identify(credentials: Credentials): Caller {
-    if (this.#byTokenHash === null) return this.everybody
-    const find = this.#finderOf(credentials)
-    const client = find()
-    if (client instanceof SekaliError) throw client
-    return new Caller(client, find, this.#shard)
+    let shown: Shown | undefined
+    const find = (): Rights | SekaliError => {
+      if (this.#list === null && this.#opposing.length === 0) return this.#anybody
+      shown ??= shownBy(credentials)
+      const wallMs = this.#clocks.wallMs()
+      return this.#rightsOf(shown, wallMs) ?? refusalOf(shown, wallMs)
+    }
+    const rights = find()
+    if (rights instanceof SekaliError) throw rights
+    return new Caller(rights, find, this.#shard)
   }
 
-  #finderOf({ authorization, certificate }: Credentials): () => Client | SekaliError {
-    if (authorization === undefined && certificate !== null) {
-      return () => {
-        const name = certificate.nameAt(this.#clocks.wallMs())
-        if (typeof name !== 'string') return name
-        return this.#byName.get(name) ?? certificate.refusal('CLIENTS_FILE has no such client')
-      }
-    }
-    const shown = readAuthorization(authorization ?? '')
-    const sha256 = hashToken(shown?.token ?? '')
-    return () => {
-      const grant = this.#byTokenHash?.get(sha256)
-      const isValid =
-        shown !== null &&
-        grant !== undefined &&
-        grant.untilMs > this.#clocks.wallMs() &&
-        (shown.name === null || shown.name === grant.client.name)
-      if (isValid) return grant.client
-      return new SekaliError('unauthenticated', 'this needs a valid token of a client')
-    }
+  #rightsOf(shown: Shown, wallMs: number): Rights | null {
+    const own = this.#list === null ? this.#anybody : this.#list.find(shown, wallMs)
+    if (own === null || this.#opposing.length === 0) return own
+    const others = this.#opposing.map((list) => list.find(shown, wallMs))
+    const { name } = (this.#list === null && others.find((other) => other !== null)) || own
+    return afterVeto(name, own, others, this.#voters.majority)
   }
-}
-
-interface ShownToken {
-  readonly name: string | null
-  readonly token: string
 }
 
 /** Tokens are long and random. So nobody can find a token from its hash, even without a salt. */
@@ -131,7 +123,22 @@ export function hashToken(token: string): string {
   return hash('sha256', token)
 }
 
-function readAuthorization(header: string): ShownToken | null {
+function shownBy({ authorization, certificate }: Credentials): Shown {
+  if (authorization === undefined && certificate !== null) return { certificate }
+  const given = readAuthorization(authorization ?? '')
+  return { key: given && keyOf(hashToken(given.token)), name: given?.name ?? null }
+}
+
+/** If the token is wrong, the error does not say why, so that it cannot help an attacker. */
+function refusalOf(shown: Shown, wallMs: number): SekaliError {
+  if (!('certificate' in shown))
+    return new SekaliError('unauthenticated', 'this needs a valid token of a client')
+  const name = shown.certificate.nameAt(wallMs)
+  if (typeof name !== 'string') return name
+  return shown.certificate.refusal('CLIENTS_FILE has no such client')
+}
+
+function readAuthorization(header: string): { name: string | null; token: string } | null {
   const [, scheme = '', value = ''] = /^(\S+) +(\S+) *$/.exec(header) ?? []
   switch (scheme.toLowerCase()) {
     case 'bearer':

@@ -3,7 +3,7 @@
 import type { PatternRight, Role } from '../../../client/contract/files/clients-file.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import { showInput } from '../../util/show-input.ts'
-import type { Client } from './client.ts'
+import type { Rights } from './client.ts'
 import type { ShardGuard } from './shard-guard.ts'
 
 /**
@@ -27,11 +27,11 @@ const ACTIONS: Readonly<Record<PatternRight, string>> = {
 }
 
 export class Caller {
-  readonly #client: Client
-  readonly #findAgain: () => Client | SekaliError
+  readonly #client: Rights
+  readonly #findAgain: () => Rights | SekaliError
   readonly #shard: ShardGuard | null
 
-  constructor(client: Client, findAgain: () => Client | SekaliError, shard: ShardGuard | null) {
+  constructor(client: Rights, findAgain: () => Rights | SekaliError, shard: ShardGuard | null) {
     this.#client = client
     this.#findAgain = findAgain
     this.#shard = shard

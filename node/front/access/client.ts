@@ -14,6 +14,8 @@ const ANSWERS_MAX = 1_000
 /** The topic of an id is any text, up to the size of a body. */
 const REMEMBERED_LENGTH_MAX = 1_024
 
+export type Rights = Pick<Client, keyof Client>
+
 export class Client {
   readonly name: string
   readonly limits: ClientRecord['limits']

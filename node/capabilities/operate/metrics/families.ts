@@ -171,6 +171,10 @@ export function metricsOfNode(node: Node): Metrics {
       '0 while a changed settings file has a fault, so that the old settings stay in force.',
       () => by('variable', instruments.settingsFileIsCurrent(), (entry) => entry),
     ),
+    sekali_settings_file_differs: gauge(
+      '1 while the clients or hooks of this node are not those of most connected voters.',
+      () => by('variable', Object.entries(instruments.settingsFileDiffers()), (entry) => entry),
+    ),
     sekali_store_checked_timestamp_seconds: gauge(
       'When the node last finished reading its whole store without finding damage, in seconds since 1970. Absent before.',
       () => {

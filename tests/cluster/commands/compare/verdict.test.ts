@@ -52,6 +52,19 @@ function history(...looks: Stats[]): NodeHistory {
 const AT_412 = { index: 412, target: 412 }
 
 describe('nodes that were seen at one applied index', () => {
+  test('differ if one has other clients or hooks', () => {
+    const node = { ...stats('n2').node, differing_files: ['CLIENTS_FILE', 'HOOKS_FILE'] }
+    const views = [history(stats('n1')), history(stats('n2', { node }))]
+
+    const { equal, findings } = judge(views, AT_412, null, false)
+
+    expect(equal).toBe(false)
+    expect(findings.slice(1)).toEqual([
+      'DIFFERENT: the CLIENTS_FILE of n2 is not that of most voters',
+      'DIFFERENT: the HOOKS_FILE of n2 is not that of most voters',
+    ])
+  })
+
   test('are equal although one shows duplicates that the log lacks', () => {
     const node = { ...stats('n1').node, unlogged_duplicates: 5 }
     const ahead = stats('n1', { received: 1_005, duplicate_dropped: 305, node })

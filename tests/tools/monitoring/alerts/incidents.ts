@@ -104,6 +104,7 @@ export const INCIDENTS = {
   SekaliCertificateEnds: { sekali_certificate_expiry_timestamp_seconds: expiry },
   SekaliClientCaEnds: { sekali_client_ca_expiry_timestamp_seconds: expiry },
   SekaliSettingsFileFaulty: { sekali_settings_file_current: spiky(1, 0) },
+  SekaliSettingsFileDiffers: { sekali_settings_file_differs: spiky(0, 1) },
   SekaliDiskNearlyFull: {
     sekali_disk_size_bytes: constant(100),
     sekali_disk_free_bytes: spiky(11, 9),
