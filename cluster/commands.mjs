@@ -386,28 +386,27 @@ export const COMMANDS = /** @type {const} */ ({
     options: {
       action: [
         'ACTION',
-        '`add`, `rotate` (a new token; the old ones expire later), `remove` or `list`',
+        '`add`, `change` (its rights), `rotate` (a new token; the old ones expire later), `remove` or `list`',
       ],
       name: ['NAME', 'the client'],
-      publish: ['PATTERN,…', 'with add: topics that it may publish to'],
-      read: ['PATTERN,…', 'with add: topics that it may read'],
-      work: ['PATTERN,…', 'with add: topics whose queues it may work on'],
-      lock: ['PATTERN,…', 'with add: resources that it may lock'],
-      cache: ['PATTERN,…', 'with add: keys of the cache that it may use'],
-      forget: ['PATTERN,…', 'with add: topics that it may erase, and set rules of retention for'],
-      sources: ['SOURCE,…', 'with add: sources of the CloudEvents that it may publish'],
-      may: ['ROLE,…', 'with add: observe, backup, forget (in all topics), operate'],
-      'events-per-second': [
-        'N',
-        'with add: the most events that it may publish at each node (no limit)',
-      ],
-      streams: ['N', 'with add: how many streams it may hold open at each node (no limit)'],
+      publish: ['PATTERN,…', 'topics that it may publish to'],
+      read: ['PATTERN,…', 'topics that it may read'],
+      work: ['PATTERN,…', 'topics whose queues it may work on'],
+      lock: ['PATTERN,…', 'resources that it may lock'],
+      cache: ['PATTERN,…', 'keys of the cache that it may use'],
+      forget: ['PATTERN,…', 'topics that it may erase, and set rules of retention for'],
+      sources: ['SOURCE,…', 'sources of the CloudEvents that it may publish'],
+      may: ['ROLE,…', 'observe, backup, forget (in all topics), operate'],
+      'events-per-second': ['N', 'the most events that it may publish at each node (no limit)'],
+      streams: ['N', 'how many streams it may hold open at each node (no limit)'],
       days: [
         'N',
         'with add: days until the token expires (never); with rotate: until the old ones expire (7)',
       ],
       file: ['FILE', 'the file (CLIENTS_FILE, or clients.json)'],
     },
+    notes:
+      "Rights and limits are for add and change. With change, each one that you name is replaced, and --read '' removes one.",
   },
   hook: {
     summary: 'writes HOOKS_FILE: the webhooks that the nodes receive, and their secrets',
@@ -485,7 +484,8 @@ export const COMMANDS = /** @type {const} */ ({
     },
   },
   compare: {
-    summary: 'checks that all nodes store the same events. Exits 1 if anything differs',
+    summary:
+      'checks that all nodes have the same events, clients and hooks. Exits 1 if anything differs',
     options: {
       nodes: NODES,
       shard: SHARD,

@@ -38,6 +38,12 @@ const DAY_MS = 24 * 60 * 60 * 1_000
 /** How long the old tokens are valid after a new one was created. */
 const ROTATION_DAYS = '7'
 
+const RIGHTS = [...PATTERN_RIGHTS, 'sources', 'may'] as const
+const LIMITS = [
+  ['events-per-second', 'events_per_second'],
+  ['streams', 'streams'],
+] as const
+
 const FORMAT: SettingsFormat<Client> = {
   key: 'clients',
   parse(text) {
@@ -50,9 +56,14 @@ const FORMAT: SettingsFormat<Client> = {
 await runCommand('client', async (values) => {
   const path = values.file ?? localPath('CLIENTS_FILE', process.env.CLIENTS_FILE || 'clients.json')
   const file = new SettingsFile(path, FORMAT)
+  const [given] = givenIn(values)
+  if (given !== undefined && ['rotate', 'remove', 'list'].includes(values.action ?? ''))
+    throw new UsageError(`--${given} is for add and change`)
   switch (values.action) {
     case 'add':
       return add(file, values)
+    case 'change':
+      return change(file, values)
     case 'rotate':
       return rotate(file, values)
     case 'remove':
@@ -63,32 +74,52 @@ await runCommand('client', async (values) => {
       for (const client of file.read()) print(described(client))
       return 0
     default:
-      throw new UsageError('ACTION must be add, rotate, remove or list')
+      throw new UsageError('ACTION must be add, change, rotate, remove or list')
   }
 })
 
 function add(file: SettingsFile<Client>, values: Values): number {
   const { token, entry } = drawToken(values.days === undefined ? undefined : inDays(values.days))
-  const rights = [...PATTERN_RIGHTS, 'sources', 'may'] as const
-  const perSecond = values['events-per-second']
-  const limits = {
-    ...(perSecond !== undefined && { events_per_second: Number(perSecond) }),
-    ...(values.streams !== undefined && { streams: Number(values.streams) }),
-  }
-  const added: Client = {
-    name: nameIn(values),
-    tokens: [entry],
-    ...Object.fromEntries(
-      rights.flatMap((right) => {
-        const list = values[right]?.split(',').map((item) => item.trim())
-        return list === undefined ? [] : [[right, list]]
-      }),
-    ),
-    ...(Object.keys(limits).length > 0 && { limits }),
-  }
+  const added = withGiven({ name: nameIn(values), tokens: [entry] }, values)
   file.change((clients) => [...clients, added], { mayBeNew: true })
   show(token)
   return 0
+}
+
+function change(file: SettingsFile<Client>, values: Values): number {
+  if (values.days !== undefined) throw new UsageError('--days is for add and rotate')
+  if (givenIn(values).length === 0) throw new UsageError('name a right or a limit, such as --read')
+  let changed!: Client
+  file.change((clients) => {
+    const place = placeOf(clients, values.name)
+    changed = withGiven(clients[place]!, values)
+    return clients.with(place, changed)
+  })
+  print(described(changed))
+  return 0
+}
+
+/** Each option replaces its field, and an empty one removes it. */
+function withGiven(client: Client, values: Values): Client {
+  const { limits: limitsBefore, ...rest } = client
+  const fields: Record<string, unknown> = rest
+  for (const right of RIGHTS) {
+    const text = values[right]
+    if (text === '') delete fields[right]
+    else if (text !== undefined) fields[right] = text.split(',').map((item) => item.trim())
+  }
+  const limits = { ...limitsBefore }
+  for (const [option, field] of LIMITS) {
+    const text = values[option]
+    if (text === '') delete limits[field]
+    else if (text !== undefined) limits[field] = Number(text)
+  }
+  return { ...rest, ...(Object.keys(limits).length > 0 && { limits }) }
+}
+
+function givenIn(values: Values): string[] {
+  const options = [...RIGHTS, ...LIMITS.map(([option]) => option)]
+  return options.filter((option) => values[option] !== undefined)
 }
 
 function rotate(file: SettingsFile<Client>, values: Values): number {

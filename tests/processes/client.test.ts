@@ -52,6 +52,38 @@ test('a client is added, gets another token, and is removed', async () => {
   expect(await clients()).toEqual([])
 })
 
+test('`change` replaces the rights that it names, and keeps the tokens and all others', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'sekali-client-'))
+  onTestFinished(() => rm(directory, { recursive: true }))
+  const file = join(directory, 'clients.json')
+  const run = (...words: string[]) =>
+    promisify(execFile)(process.execPath, [COMMAND, ...words, '--file', file])
+  const tokens = [{ sha256: hash('sha256', 't'), until: '2099-01-01T00:00:00Z' }]
+  const kept = { name: 'shop', tokens, publish: ['orders'] }
+  const before = {
+    ...kept,
+    read: ['**'],
+    lock: ['a'],
+    limits: { streams: 2, events_per_second: 5 },
+  }
+  await writeFile(file, JSON.stringify({ clients: [before, { name: 'other', lock: ['a'] }] }))
+
+  const rights = ['--read', 'orders,stock', '--lock', '', '--may', 'backup', '--streams', '']
+  const { stdout } = await run('change', 'shop', ...rights)
+  await expect(run('change', 'shop')).rejects.toThrow('name a right or a limit')
+  await expect(run('change', 'shop', '--may', 'all')).rejects.toThrow('must be one of')
+  await expect(run('change', 'shop', '--streams', 'x')).rejects.toThrow('must be a whole number')
+  await expect(run('change', 'shop', '--days', '1')).rejects.toThrow('is for add and rotate')
+  await expect(run('change', 'nobody', '--read', 'a')).rejects.toThrow('there is no client nobody')
+  await expect(run('rotate', 'shop', '--read', 'a')).rejects.toThrow('is for add and change')
+
+  expect(stdout).toContain('read ["orders","stock"]')
+  expect(JSON.parse(await readFile(file, 'utf8')).clients).toEqual([
+    { ...kept, read: ['orders', 'stock'], may: ['backup'], limits: { events_per_second: 5 } },
+    { name: 'other', lock: ['a'] },
+  ])
+})
+
 test('commands that run at once keep the changes of each other, and the mode of the file', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'sekali-client-'))
   onTestFinished(() => rm(directory, { recursive: true }))
