@@ -56,7 +56,7 @@ export async function startNode(config: Config, around: Surroundings): Promise<R
       around.log.flush()
     }
     const drain = async (): Promise<void> => {
-      const { shutdownDelayMs } = config.limits
+      const { shutdownDelayMs } = config
       if (shutdownDelayMs === 0) return
       around.log.info('draining', { shutdownDelayMs })
       member.backend.drain()

@@ -44,8 +44,6 @@ export const LIMITS = {
    * A peer whose dial hangs needs 3.5 s for the next: the handshake's timeout and the longest pause.
    */
   peerWaitMs: [4_000, 0, 600_000],
-  /** After SIGTERM, a node is not ready, but serves on for so long. */
-  shutdownDelayMs: [0, 0, 600_000],
   publishDeadlineMs: [10_000, 1, 600_000],
 } as const satisfies Record<string, readonly [value: number, min: number, max: number]>
 

@@ -3,8 +3,14 @@
 import type { Shard } from '../../client/contract/api/shards.ts'
 import type { readFiles } from './files.ts'
 import { LIMITS, type Limits } from './limits.ts'
-import type { PeerAddress } from './peers.ts'
+import { isLoopback, type PeerAddress } from './peers.ts'
 import { type Values, variableOf } from './variables.ts'
+
+/**
+ * Some senders of webhooks never retry, so the load balancer must turn away first. HAProxy needs up to
+ * 6 s for that by default, and Docker kills a container 10 s after SIGTERM.
+ */
+const SHUTDOWN_DELAY_WITH_HOOKS_MS = 8_000
 
 export type Config = ReturnType<typeof toConfig>
 
@@ -14,6 +20,7 @@ export function toConfig(
   found: ReturnType<typeof readFiles> & { readonly shard: Shard | null },
 ) {
   const { OPS_PORT, HOOKS_PORT, HOOKS_HOST = values.HOST, ADVERTISE_URL } = values
+  const takesHooksFromAfar = found.hooks !== null && ![values.HOST, HOOKS_HOST].every(isLoopback)
   return {
     nodeId: values.NODE_ID,
     peers: values.PEERS,
@@ -50,6 +57,9 @@ export function toConfig(
     logLevel: values.LOG_LEVEL,
     diskReserveBytes: values.DISK_RESERVE_BYTES ?? null,
     scrubDays: values.SCRUB_DAYS,
+    /** After SIGTERM, the node is not ready, but serves on for so long. */
+    shutdownDelayMs:
+      values.SHUTDOWN_DELAY_MS ?? (takesHooksFromAfar ? SHUTDOWN_DELAY_WITH_HOOKS_MS : 0),
     limits: Object.fromEntries(
       Object.keys(LIMITS).map((name) => [name, values[variableOf(name) as keyof Values]]),
     ) as unknown as Limits,

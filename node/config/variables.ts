@@ -10,6 +10,7 @@ import { isNodeId, NODE_ID_RULE, parsePeers } from './peers.ts'
 import { shardNumber, shardPlaces } from './shard.ts'
 
 const LOG_FORMAT_LIMIT = 2 ** 16 - 1
+const SHUTDOWN_DELAY_MS_MAX = 600_000
 
 const number = (min: number, max: number) => {
   const message = `must be a whole number from ${min} to ${max}`
@@ -122,6 +123,7 @@ export const VARIABLES = z.object({
     )
     .transform(Number)
     .default(7),
+  SHUTDOWN_DELAY_MS: number(0, SHUTDOWN_DELAY_MS_MAX).optional(),
   LOG_LEVEL: z.enum(LOG_LEVELS, `must be one of ${LOG_LEVELS.join(', ')}`).default('info'),
   ...limits,
 })

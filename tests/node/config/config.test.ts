@@ -35,6 +35,21 @@ function faults(env: Env, file?: ReadFile): readonly string[] {
 }
 
 describe('what is in force by default', () => {
+  test.each([
+    [{}, 0],
+    [{ HOOKS_FILE: 'hooks.json' }, 0],
+    [{ HOST: '0.0.0.0' }, 0],
+    [{ HOOKS_FILE: 'hooks.json', HOST: '0.0.0.0' }, 8_000],
+    [{ HOOKS_FILE: 'hooks.json', HOOKS_HOST: '10.0.0.1', HOOKS_PORT: '8443' }, 8_000],
+    [{ HOOKS_FILE: 'hooks.json', HOST: '0.0.0.0', SHUTDOWN_DELAY_MS: '0' }, 0],
+    [{ SHUTDOWN_DELAY_MS: '500' }, 500],
+  ])('with %j, a node serves on for %i ms after SIGTERM', (env, delayMs) => {
+    const file: ReadFile = (path) => ({ text: `{"${path.split('.')[0]}":[]}`, mode: 0o600 })
+    const more = { CLIENTS_FILE: 'clients.json', CLUSTER_SECRET: SECRET }
+
+    expect(read({ ...more, ...env }, file).config.shutdownDelayMs).toBe(delayMs)
+  })
+
   test('the three nodes of the contract, on loopback, durable', () => {
     expect(config()).toMatchObject({
       nodeId: 'n1',

@@ -1,19 +1,16 @@
 // The pages in Chromium, behind nginx with the configuration of the manual. They use plain HTTP and a host name,
 // because the browser then sends no Sec-Fetch-Site, and the node depends on the Host header.
 
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { expect, onTestFinished, vi } from 'vitest'
+import { expect } from 'vitest'
 import { hashToken } from '../../../node/front/access/access.ts'
 import { test } from '../../fixture.ts'
 import { nodeOf } from '../../processes/last-copy.ts'
 import { IS_FULL } from '../../volume.ts'
-import { program } from '../programs.ts'
+import { startNginx } from '../nginx.ts'
 import { launchBrowser, openTab } from './browser.ts'
 
-const EXAMPLE = path.join(import.meta.dirname, '../../../docs/examples/nginx.conf')
 const HOST = 'ops.example.com'
 const TOKEN = 't'
 const CLIENT = {
@@ -26,29 +23,6 @@ const CLIENT = {
   may: ['observe'],
 }
 
-async function startNginx(directory: string, port: number, nodeUrl: string): Promise<void> {
-  const example = readFileSync(EXAMPLE, 'utf8')
-    .replace('listen 80', `listen 127.0.0.1:${port}`)
-    .replaceAll(/10\.0\.0\.\d:8001/g, new URL(nodeUrl).host)
-  const folders = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
-    (name) => `${name}_temp_path ${name};`,
-  )
-  writeFileSync(
-    path.join(directory, 'nginx.conf'),
-    `daemon off; master_process off; pid nginx.pid; error_log stderr; events {}
-    http { access_log off; ${folders.join(' ')} ${example} }`,
-  )
-  const nginx = spawn(program('nginx', 'nginx'), ['-p', directory, '-c', 'nginx.conf'], {
-    stdio: 'inherit',
-  })
-  const ended = once(nginx, 'close')
-  onTestFinished(async () => {
-    nginx.kill('SIGKILL')
-    await ended
-  })
-  await vi.waitFor(() => fetch(`http://127.0.0.1:${port}/sekali/readyz`), 30_000)
-}
-
 test('the pages work under /sekali/, with a token', async ({ newCluster, directory, teardown }) => {
   const cluster = await newCluster({ count: 1 })
   // With `paused`, the client waits until the new cluster has the log format that the buttons need.
@@ -59,7 +33,7 @@ test('the pages work under /sekali/, with a token', async ({ newCluster, directo
   cluster.start('n1', { CLIENTS_FILE, ALLOWED_HOSTS: HOST })
   await nodeOf(cluster, 'n1').untilOk('/readyz')
   const port = cluster.ports.spare()
-  await startNginx(directory, port, cluster.url('n1'))
+  await startNginx(directory, port, () => cluster.url('n1'))
   const browser = await launchBrowser(
     `--host-resolver-rules=MAP ${HOST} 127.0.0.1`,
     '--no-proxy-server',

@@ -1,4 +1,4 @@
-// Three real nodes behind HAProxy with the settings of the manual, under webhooks that nobody retries:
+// Three real nodes behind HAProxy or nginx with the settings of the manual, under webhooks that nobody retries:
 // through a rolling restart, a crash, and with slow disks. `SLOW_SECONDS=120` gives the long run.
 
 import { spawn } from 'node:child_process'
@@ -11,6 +11,7 @@ import { Sekali } from '../../../client/index.ts'
 import { SlowDisk, slowDiskLacks } from '../../../cluster/verify/chaos/slow-disk.ts'
 import { IS_FULL, volume } from '../../volume.ts'
 import { machines } from '../hand-made.ts'
+import { startNginx } from '../nginx.ts'
 import { program } from '../programs.ts'
 import { SteadyLoad } from '../steady-load.ts'
 
@@ -25,17 +26,31 @@ const EXAMPLES = path.join(import.meta.dirname, '..', '..', '..', 'docs', 'examp
 const example = (name: string) => readFileSync(path.join(EXAMPLES, name), 'utf8')
 const SHUTDOWN_DELAY_MS = /SHUTDOWN_DELAY_MS=(\d+)/.exec(example('sekali.service'))![1]
 
-async function balanced() {
+/** Their port for hooks is open beyond loopback, so they have the default SHUTDOWN_DELAY_MS. */
+async function nodesWithHooks() {
   const m = await machines()
   const HOOKS_FILE = m.dataOf('hooks.json')
   writeFileSync(
     HOOKS_FILE,
     JSON.stringify({ hooks: [{ name: 'code', kind: 'github', secrets: [SECRET] }] }),
   )
-  const start = (n: number) => m.start(n, ALL, { HOOKS_FILE, SHUTDOWN_DELAY_MS })
+  const hooksPorts = ALL.map(() => m.lease.spare())
+  const start = (n: number) =>
+    m.start(n, ALL, { HOOKS_FILE, HOOKS_HOST: '0.0.0.0', HOOKS_PORT: hooksPorts[n - 1] })
   const nodes = Object.fromEntries(ALL.map((n) => [n, start(n)]))
   await m.ready(...ALL)
+  return { m, nodes, start }
+}
 
+async function behindNginx() {
+  const { m, nodes, start } = await nodesWithHooks()
+  const port = m.lease.spare()
+  await startNginx(m.dataOf(''), port, m.url)
+  return { m, nodes, start, front: `127.0.0.1:${port}/sekali` }
+}
+
+async function balanced() {
+  const { m, nodes, start } = await nodesWithHooks()
   const front = `127.0.0.1:${m.lease.spare()}`
   const settings = example('haproxy.cfg')
     .replace(/bind \S+/, `bind ${front}`)
@@ -111,8 +126,11 @@ test('Kubernetes drains as long as systemd does, and replaces no pod by itself',
   expect(example('kubernetes.yaml')).toContain('updateStrategy: { type: OnDelete }')
 })
 
-test('a rolling restart loses no webhook', async () => {
-  const { m, nodes, start, front } = await balanced()
+test.each([
+  ['HAProxy', balanced],
+  ['nginx', behindNginx],
+])('a rolling restart behind %s loses no webhook', async (_, setUp) => {
+  const { m, nodes, start, front } = await setUp()
   const end = deliveriesTo(front)
 
   for (const n of ALL) {
