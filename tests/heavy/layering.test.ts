@@ -52,7 +52,7 @@ test('commands write to the terminal only through commands/common/terminal.ts', 
 })
 
 /** A ratchet: lower these figures when you shorten a function, and never raise them. */
-const LONG = { functions: 11, longest: 200 }
+const LONG = { functions: 11, longest: 199 }
 
 test(`functions of more than ${FUNCTION_LINES_MAX} lines only become fewer and shorter`, () => {
   const found = longFunctions(sourcesOfRepository())

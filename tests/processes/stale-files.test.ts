@@ -83,6 +83,7 @@ test('a removed token ends at the node that has missed the file, and `compare` n
   await cluster.restart('n3')
   await cluster.waitForAll()
   await expect.poll(() => statusOf(stale, 'leaked'), MINUTE).toBe(401)
+  expect(await statusOf(stale, 'admin')).toBe(200)
 
   clientsAt('n3', ADMIN)
   hooksAt('n3', 'new')

@@ -167,14 +167,7 @@ export function metricsOfNode(node: Node): Metrics {
     sekali_info: gauge('Always 1. The labels describe this node.', () => [
       { labels: { version: instruments.version, node_id: backend.standing().nodeId }, value: 1 },
     ]),
-    sekali_settings_file_current: gauge(
-      '0 while a changed settings file has a fault, so that the old settings stay in force.',
-      () => by('variable', instruments.settingsFileIsCurrent(), (entry) => entry),
-    ),
-    sekali_settings_file_differs: gauge(
-      '1 while the clients or hooks of this node are not those of most connected voters.',
-      () => by('variable', Object.entries(instruments.settingsFileDiffers()), (entry) => entry),
-    ),
+    ...metricsOfSettingsFiles(node),
     sekali_store_checked_timestamp_seconds: gauge(
       'When the node last finished reading its whole store without finding damage, in seconds since 1970. Absent before.',
       () => {
@@ -299,5 +292,18 @@ function anonymousBytes(): number {
     return 1024 * Number(/^RssAnon:\s+(\d+)/m.exec(readFileSync('/proc/self/status', 'utf8'))![1])
   } catch {
     return process.memoryUsage.rss()
+  }
+}
+
+function metricsOfSettingsFiles({ instruments }: Node): Metrics {
+  return {
+    sekali_settings_file_current: gauge(
+      '0 while a changed settings file has a fault, so that the old settings stay in force.',
+      () => by('variable', instruments.settingsFileIsCurrent(), (entry) => entry),
+    ),
+    sekali_settings_file_differs: gauge(
+      '1 while the clients or hooks of this node are not those of most connected voters.',
+      () => by('variable', Object.entries(instruments.settingsFileDiffers()), (entry) => entry),
+    ),
   }
 }
