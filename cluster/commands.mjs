@@ -303,7 +303,10 @@ export const COMMANDS = /** @type {const} */ ({
       id: ['ID', 'only the message with this id'],
       position: ['N', 'only the message at this position; use it for a CloudEvent'],
       group: ['NAME', 'the consumer group (default)'],
-      state: ['STATE', 'the messages that are scheduled, waiting, held, retrying, dead or done'],
+      state: [
+        'STATE',
+        'the messages that are scheduled, waiting, held, retrying, dead, done or discarded',
+      ],
       reason: [
         'PATTERN',
         'the dead messages whose reason has this pattern, as `show TOPIC` prints it',

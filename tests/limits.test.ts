@@ -107,6 +107,7 @@ const FIXED: Readonly<Record<string, string>> = {
     'SOURCES_READ_MAX',
   'memory for dead messages with their reasons, in all groups': 'REASONS_BYTES_MAX',
   'memory for dead messages, also without their reasons, in all groups': 'DEAD_BYTES_MAX',
+  'memory for the notes of discarded messages, in all groups': 'DISCARDS_BYTES_MAX',
   'wait of a client library for a `Retry-After` of a proxy': 'PROXY_RETRY_AFTER_MS_MAX',
   '`payload_start` of a listed message': 'PREVIEW_BYTES_MAX',
   'topics of a group that are counted anew for each request': 'TOPICS_COUNTED_AT_ONCE_MAX',

@@ -351,6 +351,25 @@ def test_the_jobs_of_one_source_are_counted_listed_and_discarded(call, client, t
     assert [each.source for each in group.sources().sources] == ["small", ""]
 
 
+def test_a_discard_leaves_other_states_alone_and_is_listed(call, client, topic):
+    client.queue.group(topic).set_up()
+    client.publish(topic, event_id="a")
+
+    def discard(state):
+        return call(lambda own: own.queue.group(topic).discard(event_id="a", state=state)).count
+
+    def listed(discarded):
+        found = call(lambda own: own.queue.group(topic).messages("done", discarded=discarded))
+        return [(each.event_id, each.discarded) for each in found]
+
+    for wrong in ("held", []):
+        with pytest.raises(ValueError, match="state must be"):
+            discard(wrong)
+    assert [discard("dead"), discard(["dead", "waiting"])] == [0, 1]
+    assert (listed(True), listed(False)) == ([("a", True)], [])
+    assert client.queue.group(topic).info()[0].discarded == 1
+
+
 def test_a_discard_of_a_source_gets_ahead_of_busy_workers(client, nodes, topic):
     class TakesBeforeEachDiscard(httpx.HTTPTransport):
         def handle_request(self, request):

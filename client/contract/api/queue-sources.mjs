@@ -12,5 +12,8 @@ export const PASSES_OF_SOURCE = /** @type {const} */ ([
   'waiting',
 ])
 
+/** A job that moves between these states after it was listed is still discarded. */
+export const PENDING_STATES = [...new Set(PASSES_OF_SOURCE)]
+
 /** @param {{ waiting: number, held: number, retrying: number }} counts of a source or a group */
 export const backlogOf = ({ waiting, held, retrying }) => waiting + held + retrying

@@ -1,9 +1,9 @@
-// What has become of an event in each consumer group. None of it is stored for a message that is done.
+// What has become of an event in each consumer group.
 
 import { z } from 'zod'
 import { eventIdSchema, sourceSchema, topicSchema, writtenTimestampSchema } from './event.ts'
 import { PAGE_LIMIT_DEFAULT } from './limits.ts'
-import { GROUP_DEFAULT, TAKE_MAX } from './queue.ts'
+import { GROUP_DEFAULT, readOnlySchema, TAKE_MAX } from './queue.ts'
 import { nameSchema, textSchema } from './text.ts'
 import { patternFault } from './topic.ts'
 
@@ -49,6 +49,10 @@ export const messagesQuerySchema = z.object({
     description:
       'Only with the state done: lists the scheduled messages that fell due at this time or later, by their due_at.',
   }),
+  discarded: z.boolean().optional().meta({
+    description:
+      'Only with the state done: lists the messages with `discarded`, or those without it.',
+  }),
   preview: z.boolean().optional().meta({ description: 'Adds source and payload_start.' }),
   after: z
     .string()
@@ -72,7 +76,7 @@ export const messageStatusSchema = z
     group_topic: z.string().meta({ description: 'The topic or pattern of the group.' }),
     state: z.enum(MESSAGE_STATES).meta({
       description:
-        'done: also if it was discarded. skipped: it is before the start of the group. unknown: one of these two, in a group from before log format 8.',
+        'done: acknowledged, or with `discarded`, cancelled. skipped: it is before the start of the group. unknown: the group will not run it, and no longer knows why.',
     }),
     position,
     topic: topicSchema,
@@ -92,8 +96,12 @@ export const messageStatusSchema = z
     }),
     replay: z.string().optional(),
     discarded: z.literal(true).optional().meta({
-      description: 'A scheduled message that was cancelled has this until its time.',
+      description: 'It was discarded, and no worker has finished it.',
     }),
+    maybe_discarded: z.literal(true).optional().meta({
+      description: 'The group does not know whether it was acknowledged or discarded.',
+    }),
+    read_only: readOnlySchema,
     source: z.string().optional(),
     payload_start: z
       .string()

@@ -24,6 +24,9 @@ import { patternFault } from './topic.ts'
 export const WORK_ORDERS = ['none', 'topic', 'source'] as const
 export type WorkOrder = (typeof WORK_ORDERS)[number]
 
+export const DISCARDABLE_STATES = ['scheduled', 'waiting', 'retrying', 'dead'] as const
+export type DiscardableState = (typeof DISCARDABLE_STATES)[number]
+
 export const GROUP_DEFAULT = 'default'
 /** The most messages in one answer. */
 export const TAKE_MAX = 1_000
@@ -58,6 +61,10 @@ const visibility = seconds(VISIBILITY_SECONDS_MAX).meta({
   description: 'If you report nothing about a message for this time, another worker gets it.',
 })
 const ofGroup = { topic, group }
+
+export const readOnlySchema = z.literal(true).optional().meta({
+  description: 'You lack the right `work` for the topic of the group.',
+})
 
 const startSchema = z.union([
   z.enum(['first', 'now']),
@@ -163,6 +170,10 @@ export const groupSchema = z
       description:
         'Messages that are finished or discarded. A replay lowers it until they are done again.',
     }),
+    discarded: z.int().nonnegative().optional().meta({
+      description: 'Those of `done` that are known to be discarded.',
+    }),
+    read_only: readOnlySchema,
     stalled: z.literal(true).optional().meta({
       description:
         'Nothing is running, although messages have waited for a minute, and no pause, rate or retry explains that.',
@@ -429,8 +440,24 @@ export const deadAnswerSchema = z
   })
   .meta({ id: 'DeadMessages' })
 
+const discardable = z.enum(DISCARDABLE_STATES)
+
 export const discardRequestSchema = z
-  .strictObject({ ...ofGroup, id: whichMessages.id, positions: positions.optional() })
+  .strictObject({
+    ...ofGroup,
+    id: whichMessages.id,
+    positions: positions.optional(),
+    state: z
+      .union(
+        [discardable, z.array(discardable).min(1).max(DISCARDABLE_STATES.length)],
+        `must be one of ${DISCARDABLE_STATES.join(', ')}, or a list of them`,
+      )
+      .optional()
+      .meta({
+        description:
+          'Only the named messages that are in this state, or in one of these. The others stay as they are.',
+      }),
+  })
   .meta({ id: 'DiscardRequest' })
 
 export const discardAnswerSchema = z
@@ -438,7 +465,7 @@ export const discardAnswerSchema = z
     status: z.literal('ok'),
     discarded: z.array(position).meta({
       description:
-        'The messages that this call has ended. The others were done, discarded or forgotten before.',
+        'The messages that this call has ended. The others were done, discarded or forgotten before, or are not in `state`.',
     }),
   })
   .meta({ id: 'DiscardAnswer' })

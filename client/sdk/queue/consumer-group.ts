@@ -127,10 +127,14 @@ export class ConsumerGroup {
     })
   }
 
-  /** Cancels scheduled, waiting, retrying or dead messages. To name a held one gives `invalid_request`. */
+  /** Cancels scheduled, waiting, retrying or dead messages. Without `state`, to name a held one gives `invalid_request`. */
   async discard(which: DiscardOptions): Promise<Steered> {
     const counted = discardAnswerSchema.transform(({ discarded }) => discarded.length)
-    const steering = { action: 'discard', counted } as const
+    const steering = {
+      action: 'discard',
+      fields: { state: which?.state ?? undefined },
+      counted,
+    } as const
     if (typeof which?.source !== 'string') return this.#steer(steering, which, DISCARD_OPTIONS)
     checkWhich(steering, this.#names, which)
     const options = checked('discard()', which, DISCARD_OPTIONS)
@@ -176,6 +180,7 @@ export class ConsumerGroup {
         source: options.source,
         reason: options.reason,
         due_since: options.dueSince && timeText(options.dueSince),
+        discarded: options.discarded?.toString(),
         preview: options.preview ? 'true' : undefined,
         limit: options.pageSize,
         after,

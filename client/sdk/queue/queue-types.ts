@@ -1,6 +1,8 @@
 // What a program gives to the calls of `sekali.queue`, and what it gets.
 
 import {
+  DISCARDABLE_STATES,
+  type DiscardableState,
   type Group,
   RATE_COUNT_MAX,
   RATE_SECONDS_MAX,
@@ -63,8 +65,8 @@ export interface DiscardOptions extends WhichMessages {
    * that workers hold go on. The deadline then applies to each request, not to the whole call.
    */
   readonly source?: string
-  /** With `source`: only its messages in this state. Dead ones are discarded only in this way. */
-  readonly state?: 'waiting' | 'retrying' | 'scheduled' | 'dead'
+  /** Only the messages that are in this state, or in one of these. A `source` has its dead ones discarded only in this way. */
+  readonly state?: DiscardableState | readonly DiscardableState[]
 }
 
 export interface SourcesOptions extends CallOptions {
@@ -91,6 +93,8 @@ export interface ListOptions extends CallOptions {
   readonly reason?: string
   /** With the state `done`: only scheduled messages that fell due at this time or later. */
   readonly dueSince?: Time
+  /** With the state `done`: only the discarded messages, or only the others. */
+  readonly discarded?: boolean
   /** Adds `source` and `payload_start`. */
   readonly preview?: boolean
   /** `next` of a page. */
@@ -135,10 +139,15 @@ const WHICH_OPTIONS: Rules<WhichMessages> = {
   shard: whole(0),
 }
 
+const discardable = oneOf(DISCARDABLE_STATES)
+
 export const DISCARD_OPTIONS: Rules<DiscardOptions> = {
   ...WHICH_OPTIONS,
   source: text,
-  state: oneOf(['waiting', 'retrying', 'scheduled', 'dead']),
+  state: {
+    must: `${discardable.must}, or a list of them`,
+    holds: (value) => [value].flat().length > 0 && [value].flat().every(discardable.holds),
+  },
 }
 
 export const REDRIVE_OPTIONS: Rules<RedriveOptions> = {
@@ -158,6 +167,7 @@ export const LIST_OPTIONS: Rules<ListOptions & { state: MessageState }> = {
   source: text,
   reason: text,
   dueSince: time,
+  discarded: flag,
   preview: flag,
   after: text,
   pageSize: whole(1, TAKE_MAX),

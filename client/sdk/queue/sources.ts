@@ -1,7 +1,7 @@
 // Counts and discards the messages of a group by their source.
 
 import { TAKE_MAX } from '../../contract/api/queue.ts'
-import { backlogOf, PASSES_OF_SOURCE } from '../../contract/api/queue-sources.mjs'
+import { backlogOf, PASSES_OF_SOURCE, PENDING_STATES } from '../../contract/api/queue-sources.mjs'
 import type { MessageState, SourcesAnswer } from '../../contract/api/queue-states.ts'
 import { sendWithoutRefused } from '../../contract/api/refused-positions.mjs'
 import { withNote } from './homes.ts'
@@ -37,12 +37,17 @@ export async function discardSource(
   let count = 0
   let maybeMore = false
   try {
-    for (const pass of state === undefined ? PASSES_OF_SOURCE : [state]) {
+    for (const pass of state === undefined ? PASSES_OF_SOURCE : [state].flat()) {
       const listing = { ...call, source, pageSize: TAKE_MAX }
       for (let after: string | null | undefined; after !== null;) {
         const { messages, next } = await group.page(pass, { ...listing, ...(after && { after }) })
         const send = async (positions: readonly number[]): Promise<void> => {
-          const steered = await group.discard({ ...call, positions, shard: messages[0]!.shard })
+          const steered = await group.discard({
+            ...call,
+            positions,
+            shard: messages[0]!.shard,
+            state: state ?? PENDING_STATES,
+          })
           count += steered.count
           maybeMore ||= steered.maybeMore === true
         }

@@ -20,7 +20,7 @@ export interface Steering {
 
 /** An `id` or a `source` that is undefined by mistake must not come to mean all messages. */
 export function checkWhich({ action }: Steering, group: GroupNames, which: WhichMessages): void {
-  const { id, topic, positions, shard, source, state }: DiscardOptions = Object.fromEntries(
+  const { id, topic, positions, shard, source }: DiscardOptions = Object.fromEntries(
     Object.entries(which).filter(([, value]) => value !== null),
   )
   const isDiscard = action === 'discard'
@@ -33,8 +33,6 @@ export function checkWhich({ action }: Steering, group: GroupNames, which: Which
     throw new TypeError(
       `${action}() needs either id or positions${isDiscard ? ', or a source' : ''}`,
     )
-  if (isDiscard && state !== undefined && source === undefined)
-    throw new TypeError('state can only be used together with source')
   if (topic !== undefined && id === undefined)
     throw new TypeError('topic can only be used together with id')
   if (shard !== undefined && positions === undefined)

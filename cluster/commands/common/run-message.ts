@@ -49,7 +49,7 @@ export function runMessage(command: string, input: string, signal: AbortSignal):
       signal.removeEventListener('abort', stopAll)
       if (code === 0 && (!signal.aborted || isStop(signal.reason))) return dismiss(resolve)
       stopAll()
-      const status = `the command ended with ${code ?? killedBy}`
+      const status = `the command ended with ${killedBy ?? `code ${code}`}`
       const last = tellingLine(errors).slice(0, REASON_LENGTH - `${status}: `.length)
       const Failure = code === 143 || killedBy === 'SIGTERM' ? Terminated : Error
       const failure = new Failure(last === '' ? status : `${status}: ${last}`)

@@ -2,6 +2,7 @@
 // so a message that fails again meanwhile is not taken twice.
 
 import { GROUP_DEFAULT, TAKE_MAX } from '../../../client/contract/api/queue.ts'
+import { listingOf, shownStateOf } from '../../../client/contract/api/queue-discards.mjs'
 import { PASSES_OF_SOURCE } from '../../../client/contract/api/queue-sources.mjs'
 import { SekaliError } from '../../../client/errors.ts'
 import type { ConsumerGroup } from '../../../client/sdk/queue/consumer-group.ts'
@@ -9,7 +10,7 @@ import type { MessageInfo } from '../../../client/sdk/queue/queue-types.ts'
 import { CommandError } from '../common/args.ts'
 import { grouped } from '../common/format.ts'
 import type { ShardCall } from '../common/one-call.ts'
-import { type QueueRequest, STATES } from './request.ts'
+import { type QueueRequest, type ShownState, STATES } from './request.ts'
 import { listed, nameOf, statesOf } from './show.ts'
 
 const EXAMPLES = 5
@@ -45,7 +46,7 @@ async function chooseOne(call: ShardCall, request: QueueRequest): Promise<Choice
   const isRepeated = action === 'replay' && message.replay === request.name
   if (!STATES[action]!.includes(message.state) && !isRepeated)
     throw new CommandError(
-      `it is ${message.state} in ${nameOf(message)}, and ${action} works only in these states: ${STATES[action]!.join(', ')}`,
+      `it is ${shownStateOf(message)} in ${nameOf(message)}, and ${action} works only in these states: ${STATES[action]!.join(', ')}`,
     )
   return {
     group: call.sekali.queue.group(message.group_topic, message.group),
@@ -70,7 +71,7 @@ async function* finished(
     ...filters,
     consistency: 'linearizable',
   })) {
-    // It counts as done if it was cancelled, and a replay would run it at once.
+    // If it was cancelled, a replay would run it at once.
     const runAtMs = run_at === undefined ? 0 : Date.parse(run_at)
     // It never falls, although the clocks of the nodes differ.
     receivedMs = Math.max(receivedMs, Date.parse(received_at))
@@ -86,7 +87,7 @@ async function* finished(
   } else if (scheduled?.length !== 0) {
     const count = scheduled === null ? 'these nodes cannot count them' : grouped(scheduled.length)
     print(
-      `left out, because they were published before --since, although they were scheduled for a time after it (--include-scheduled replays them, even cancelled ones): ${count}`,
+      `left out, because they were published before --since, although they were scheduled for a time after it (--include-scheduled replays them): ${count}`,
     )
   }
   const availableMs = new Map(left)
@@ -96,11 +97,16 @@ async function* finished(
   yield* request['include-scheduled']
     ? [...scheduled!, ...found].sort((one, other) => timeOf(one) - timeOf(other))
     : found
+  const { length: discarded } = await Array.fromAsync(takenFrom(left, group, 'discarded'))
   const { length: unknown } = await Array.fromAsync(takenFrom(left, group, 'unknown'))
   if (early > 0) print(`left out, because their run_at has not come: ${grouped(early)}`)
+  if (discarded > 0)
+    print(
+      `left out, because they were discarded (--state discarded replays them): ${grouped(discarded)}`,
+    )
   if (unknown > 0)
     print(
-      `left out, because they may be from before the group's start (--state unknown replays them): ${grouped(unknown)}`,
+      `left out, because the group does not know whether they have run (--state unknown replays them): ${grouped(unknown)}`,
     )
   if (left.size > 0) print(`left out, because they are not ${state}: ${grouped(left.size)}`)
 }
@@ -117,7 +123,7 @@ async function scheduledInto(
   try {
     for await (const message of group.messages('done', { dueSince: since, pageSize: TAKE_MAX })) {
       if (until !== undefined && Date.parse(message.due_at!) >= Date.parse(until)) break
-      if (!chosen.has(message.position)) due.set(message.position, message)
+      if (!chosen.has(message.position) && !message.discarded) due.set(message.position, message)
       if (due.size > REPLAYED_AT_ONCE_MAX) return [...due.values()]
     }
   } catch (error) {
@@ -148,12 +154,14 @@ function tooMany(): CommandError {
 async function* takenFrom(
   positions: Map<number, unknown>,
   group: ConsumerGroup,
-  state: MessageInfo['state'],
+  shown: ShownState,
 ): AsyncGenerator<MessageInfo> {
+  const { state, ...flags } = listingOf(shown)
   let listedTo = 0
   for (const position of positions.keys()) {
     if (position <= listedTo) continue
     const { messages, next } = await group.page(state, {
+      ...flags,
       after: `${position - 1}`,
       pageSize: TAKE_MAX,
     })

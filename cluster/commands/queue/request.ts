@@ -30,18 +30,21 @@ const OPTIONS = {
 
 type Action = keyof typeof OPTIONS
 
+export type ShownState = MessageState | 'discarded'
+const SHOWN_STATES: readonly ShownState[] = [...MESSAGE_STATES, 'discarded']
+
 /** The states of the messages that an action can change. */
-export const STATES: Partial<Record<Action, readonly MessageState[]>> = {
+export const STATES: Partial<Record<Action, readonly ShownState[]>> = {
   retry: ['dead', 'retrying', 'scheduled'],
   discard: ['dead', 'retrying', 'scheduled', 'waiting'],
-  replay: ['done', 'unknown'],
+  replay: ['done', 'discarded', 'unknown'],
 }
 
 export interface QueueRequest extends Omit<Values, 'limit'> {
   readonly action: Action
   /** Names one event of `topic`. */
   readonly one: string | { readonly position: number } | undefined
-  readonly state: MessageState | undefined
+  readonly state: ShownState | undefined
   readonly order: WorkOrder | undefined
   readonly limit: number
   readonly filters: ReturnType<typeof filtersOf>
@@ -59,7 +62,7 @@ export function requestOf(values: Values, nowMs: number): QueueRequest {
     action,
     one: position === undefined ? id : { position: wholeNumber('--position', position, NUMBERS) },
     state:
-      state === undefined ? undefined : oneOf('--state', state, STATES[action] ?? MESSAGE_STATES),
+      state === undefined ? undefined : oneOf('--state', state, STATES[action] ?? SHOWN_STATES),
     order: values.order === undefined ? undefined : oneOf('--order', values.order, WORK_ORDERS),
     limit: limit === 'all' ? Number.POSITIVE_INFINITY : wholeNumber('--limit', limit, NUMBERS),
     filters: filtersOf(values, nowMs),

@@ -1,17 +1,22 @@
 // The actions of `sekali queue` that only read.
 
 import { TAKE_MAX } from '../../../client/contract/api/queue.ts'
+import {
+  listingOf,
+  shownStateOf,
+  withShownCounts,
+} from '../../../client/contract/api/queue-discards.mjs'
 import { backlogOf } from '../../../client/contract/api/queue-sources.mjs'
-import type { MessageState, SourcesAnswer } from '../../../client/contract/api/queue-states.ts'
+import type { SourcesAnswer } from '../../../client/contract/api/queue-states.ts'
 import type { ConsumerGroup } from '../../../client/sdk/queue/consumer-group.ts'
 import type { GroupInfo, MessageInfo } from '../../../client/sdk/queue/queue-types.ts'
 import { CommandError } from '../common/args.ts'
 import { grouped, table } from '../common/format.ts'
 import type { ShardCall } from '../common/one-call.ts'
 import { linesOf, printEvents, say } from '../common/terminal.ts'
-import type { QueueRequest } from './request.ts'
+import type { QueueRequest, ShownState } from './request.ts'
 
-const COUNTS = ['scheduled', 'waiting', 'held', 'retrying', 'dead', 'done'] as const
+const COUNTS = ['scheduled', 'waiting', 'held', 'retrying', 'dead', 'done', 'discarded'] as const
 const UNFINISHED = ['held', 'retrying', 'waiting', 'scheduled', 'dead'] as const
 const SOURCES_SHOWN = 10
 const UNITS = [
@@ -45,7 +50,7 @@ export async function list(call: ShardCall, request: QueueRequest): Promise<void
 /** Each message once, although it can change its state between two lists. */
 export async function* listed(
   group: ConsumerGroup,
-  states: readonly MessageState[],
+  states: readonly ShownState[],
   { reason, source }: QueueRequest,
 ): AsyncGenerator<MessageInfo> {
   const filters = {
@@ -53,8 +58,9 @@ export async function* listed(
     ...(source !== undefined && { source }),
   }
   const seen = new Set<number>()
-  for (const state of states) {
-    for await (const message of group.messages(state, { ...filters, pageSize: TAKE_MAX })) {
+  for (const { state, ...flags } of states.map((shown) => listingOf(shown))) {
+    const options = { ...filters, ...flags, pageSize: TAKE_MAX }
+    for await (const message of group.messages(state, options)) {
       if (!seen.has(message.position)) yield message
       if (states.length > 1) seen.add(message.position)
     }
@@ -125,10 +131,10 @@ export const messageLine = (message: MessageInfo): string =>
   `${message.position}  ${message.topic}  ${message.id}  ${stateText(message)}`
 
 function stateText(message: MessageInfo): string {
-  const { state, discarded, due_at, failures, replay, reason } = message
+  const { state, maybe_discarded, due_at, failures, replay, reason } = message
   const parts = [
-    state,
-    discarded && 'discarded',
+    shownStateOf(message),
+    maybe_discarded && 'perhaps discarded',
     due_at && `${state === 'held' ? 'until' : 'due at'} ${due_at}`,
     replay && `in the replay ${replay}`,
     failures && (failures === 1 ? '1 failure' : `${failures} failures`),
@@ -137,20 +143,22 @@ function stateText(message: MessageInfo): string {
 }
 
 function tableOf(groups: readonly GroupInfo[]): string[] {
-  const rows = groups.map((info) => [
-    `${info.group} of ${info.topic}`,
-    ...COUNTS.map((name) => grouped(info[name] ?? 0)),
-    ageText(info.oldest_unfinished_seconds ?? info.oldest_seconds),
-    [
-      info.stalled && 'nothing is running',
-      info.paused && 'paused',
-      info.fair && 'fair',
-      info.counted_at && `counted at ${info.counted_at}`,
-      info.rate && `${info.rate.count} in ${info.rate.seconds} s`,
-    ]
-      .filter(Boolean)
-      .join(', '),
-  ])
+  const rows = groups
+    .map(withShownCounts)
+    .map((info) => [
+      `${info.group} of ${info.topic}`,
+      ...COUNTS.map((name) => grouped(info[name] ?? 0)),
+      ageText(info.oldest_unfinished_seconds ?? info.oldest_seconds),
+      [
+        info.stalled && 'nothing is running',
+        info.paused && 'paused',
+        info.fair && 'fair',
+        info.counted_at && `counted at ${info.counted_at}`,
+        info.rate && `${info.rate.count} in ${info.rate.seconds} s`,
+      ]
+        .filter(Boolean)
+        .join(', '),
+    ])
   return linesOf(table([['group', ...COUNTS, 'oldest', 'limit'], ...rows]))
 }
 

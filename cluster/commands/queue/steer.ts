@@ -1,7 +1,12 @@
 // The actions of `sekali queue` that change a group. One that can touch many messages needs --yes.
 
 import { AFTER_REMOVAL, droppedBy } from '../../../client/contract/api/group-removal.mjs'
-import { GROUP_DEFAULT, TAKE_MAX } from '../../../client/contract/api/queue.ts'
+import {
+  type DiscardableState,
+  GROUP_DEFAULT,
+  TAKE_MAX,
+} from '../../../client/contract/api/queue.ts'
+import { PENDING_STATES } from '../../../client/contract/api/queue-sources.mjs'
 import { sendWithoutRefused } from '../../../client/contract/api/refused-positions.mjs'
 import type { RedriveOptions, Steered } from '../../../client/sdk/queue/queue-types.ts'
 import { refusedBy } from '../../../client/sdk/queue/steering.ts'
@@ -81,12 +86,16 @@ export async function retry(call: ShardCall, request: QueueRequest): Promise<voi
 }
 
 export async function discard(call: ShardCall, request: QueueRequest): Promise<void> {
-  const isAll = await change(call, request, 'discarded', (positions, { group }) =>
-    group.discard({ positions }),
+  const isOfSource = request.one === undefined && request.state === undefined
+  const isAll = await change(call, request, 'discarded', (positions, { group, examples }) =>
+    group.discard({
+      positions,
+      state: isOfSource ? PENDING_STATES : (examples[0]!.state as DiscardableState),
+    }),
   )
   if (!isAll)
     throw new CommandError(
-      'workers have taken the others meanwhile; pause the group first to prevent that',
+      'the others have changed their state; pause the group first, so that no worker takes them',
     )
 }
 
@@ -110,8 +119,6 @@ async function change(
   const all = positions.length === 1 ? '1 message' : `${grouped(positions.length)} messages`
   if (request.one === undefined && !request.yes) {
     for (const message of examples) call.print(messageLine(message))
-    if (request.action === 'replay')
-      call.print('messages that were discarded count as done, and run too')
     call.print(`nothing was changed; add --yes to ${request.action} ${all}`)
     return true
   }

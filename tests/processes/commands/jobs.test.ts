@@ -88,7 +88,7 @@ test.each([
     'wordy',
     'seq 999 >&2; echo KeyError >&2; exit 3',
     '600',
-    /^the command ended with 3: .*KeyError$/s,
+    /^the command ended with code 3: .*KeyError$/s,
   ],
 ])('`work` stores why a %s command has failed', async (topic, command, seconds, reason) => {
   await sekali.publish({ topic, event_id: 'a' })

@@ -30,8 +30,8 @@ test('it shows groups, reasons and one event, and a reason stays text', async ()
   await jobs.fail({ mode: 'dead', reason: 'HTTP 503\n\u001b[2J' })
 
   expect(await queue('pause jobs')).toContain('default of jobs is paused')
-  expect(await queue('list')).toMatch(/default of jobs +1 +1 +1 +1 +2 +1 +0 s +paused\n/)
-  expect(await queue('show jobs')).toContain('1 dead: no such customer\n1 dead: HTTP <*>\n')
+  expect(await queue('list')).toMatch(/default of jobs +1 +1 +1 +1 +2 +1 +0 +0 s +paused\n/)
+  expect(await queue('show jobs')).toContain('1 dead: no such customer\n1 dead: HTTP 503\n')
   expect(await queue('show jobs waiting')).toBe(
     'default of jobs: dead, 1 failure: HTTP 503\\u{a}\\u{1b}[2J\nexit 0',
   )
@@ -51,7 +51,7 @@ test('one message is changed at once, and many only with --yes', async () => {
   expect(await queue('retry jobs')).toContain('nothing was changed; add --yes to retry 2 messages')
   expect(await queue('discard jobs --state waiting --yes')).toBe('discarded 1 of 1 message\nexit 0')
   expect(await queue('discard jobs held')).toMatch(/it is held.*exit 1/s)
-  await queue('retry jobs --yes --reason', 'HTTP <*>')
+  await queue('retry jobs --yes --reason', 'HTTP 503')
   await queue('retry jobs scheduled')
 
   expect(await jobs.work()).toEqual(['waiting', 'scheduled'])
@@ -97,13 +97,21 @@ test('a replay over two shards takes the matches that are done, once', async () 
   }
 })
 
-test('a replay undoes a discard, but runs no cancelled job before its time', async () => {
+test('a replay undoes a discard only on request, and runs no cancelled job before its time', async () => {
   const { jobs, queue } = await start()
   await jobs.work()
   await jobs.publish({ now: {}, later: { run_at: '2099-01-01T00:00:00Z' } })
   for (const id of ['now', 'later']) await queue(`discard jobs ${id}`)
 
-  expect(await queue('replay jobs --name undo --query topic:jobs --yes')).toBe(
+  const replay = 'replay jobs --name undo --query topic:jobs --yes'
+
+  expect(await queue('show jobs now')).toBe('default of jobs: discarded\nexit 0')
+  expect(await queue('list jobs --state discarded')).toMatch(
+    /now {2}discarded\n.*later {2}discarded/,
+  )
+  expect(await queue('list jobs --state done')).toContain('no such message is done')
+  expect(await queue(replay)).toContain('(--state discarded replays them): 1\nreplayed 0 of 0')
+  expect(await queue(`${replay} --state discarded`)).toBe(
     'left out, because their run_at has not come: 1\nreplayed 1 of 1 message\nexit 0',
   )
   expect(await jobs.work()).toEqual(['now'])
@@ -139,7 +147,7 @@ test('a replay since a time warns of the jobs that were scheduled into it, or in
   await jobs.work()
   const replay = `replay jobs --name fix --since ${since} --yes`
 
-  expect(await queue(replay)).toContain('--include-scheduled replays them, even cancelled ones): 1')
+  expect(await queue(replay)).toContain('--include-scheduled replays them): 1')
   expect(await jobs.work()).toEqual(['recent'])
   await queue(replay, '--include-scheduled')
   expect(await jobs.work()).toEqual(['reminder'])

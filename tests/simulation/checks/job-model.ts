@@ -2,10 +2,13 @@
 // cursors, marks or counters. Only leases and backoffs are read from the real group: queue-witness.ts checks those.
 
 import type { Group as Figures } from '../../../client/contract/api/queue.ts'
+import type { MessageStatus } from '../../../client/contract/api/queue-states.ts'
 import type { Group } from '../../../node/capabilities/queue/replicated/group.ts'
 import {
   DEFAULTS,
   type Delivery,
+  type Discard,
+  type Ended,
   type QueueOp,
   type Replay,
   type Settings,
@@ -48,11 +51,15 @@ interface Run {
 export class GroupModel {
   readonly open = new Map<number, Run>()
   readonly done = new Map<number, Job>()
+  /** Those of `done` that were discarded, in any log format. */
+  readonly #discarded = new Set<number>()
   readonly #setUp: SetUp
   readonly #pattern: TopicPattern
   readonly #replayed = new Set<string>()
   /** Of the open jobs, those that were forgotten before the group was created. They count nowhere. */
   readonly #uncounted: number
+  /** Of a group from an older log format: the jobs that it has ended then. */
+  #endedEarlier: Set<number> | undefined
   #settings = DEFAULTS
   #deliveredAtMs: number[] = []
   #lastToken = 0
@@ -96,21 +103,49 @@ export class GroupModel {
   }
 
   /** `group` is as it was before the op. */
-  see(op: QueueOp, answer, group: Group, nowMs: number): void {
+  see(op: QueueOp, answer, group: Group, nowMs: number, dueToMs: number): void {
     if (op.type === 'take') this.#take(answer, group, nowMs)
     if (op.type === 'replay') this.#replay(op, answer)
+    if (op.type === 'discard') this.#discard(op, answer, group, dueToMs)
+    if (op.type === 'ack' && op.token === undefined)
+      for (const at of answer.discarded ?? []) this.#discarded.add(at)
     if (op.type === 'ack' || op.type === 'discard') for (const at of answer.acked) this.#finish(at)
     if (op.type === 'nack' && op.mode === 'later')
       for (const at of answer.returned)
         this.open.get(at)!.deliveries = group.messages.get(at)!.failures + 1
     if (op.type === 'runNow')
       for (const run of op.matches.flatMap(([at]) => this.open.get(at) ?? [])) run.isForced = true
-    if (op.type !== 'discard') return
-    for (const [at] of op.matches) {
-      if (group.messages.get(at)?.state === 'held')
+  }
+
+  /** A group that has lived through the upgrade may be unsure, but never about a later discard. */
+  checkEnd(at: number, shown: Partial<MessageStatus>): void {
+    if (this.#endedEarlier?.has(at)) return
+    const isUnsure = shown.maybe_discarded || shown.state === 'unknown'
+    const isRight = this.#discarded.has(at)
+      ? shown.discarded
+      : isUnsure
+        ? this.#endedEarlier !== undefined
+        : shown.state === 'done' && !shown.discarded
+    if (!isRight) this.#broken(`shows ${at} as ${JSON.stringify(shown)}`)
+  }
+
+  /** Call this after each op in a log format that notes no discards. */
+  noteOlderFormat(): void {
+    this.#endedEarlier = new Set(this.done.keys())
+  }
+
+  #discard({ matches, states }: Discard, { acked }: Ended, group: Group, dueToMs: number): void {
+    for (const [at] of matches) {
+      const run = this.open.get(at)
+      if (run === undefined || run.job.isForgotten) continue
+      const state = stateOf(run, group, dueToMs)
+      const isExpected = states?.some((one) => one === state) ?? true
+      if (acked.includes(at) && state === 'held')
         this.#broken(`discards ${at}, which a worker holds`)
-      if (this.open.get(at)?.job.isForgotten === false) this.#broken(`does not discard ${at}`)
+      if (acked.includes(at) !== isExpected)
+        this.#broken(`${isExpected ? 'does not discard' : 'discards'} the ${state} job ${at}`)
     }
+    for (const at of acked) this.#discarded.add(at)
   }
 
   /** After a sweep, which leaves a forgotten message only to the worker that holds it. */
@@ -192,6 +227,7 @@ export class GroupModel {
       const job = this.done.get(at) ?? this.#broken(`replays ${at}, which is not done`)
       this.#replayed.add(`${name} ${at}`)
       this.done.delete(at)
+      this.#discarded.delete(at)
       this.open.set(at, { job, replay: name, isForced: true })
     }
   }
@@ -206,4 +242,13 @@ export class GroupModel {
   #broken(fault: string): never {
     broken('jobs', `the group ${this.#setUp.group} ${fault}`)
   }
+}
+
+function stateOf({ job, isForced }: Run, group: Group, dueToMs: number): string {
+  const state = group.messages.get(job.position)?.state
+  if (state === 'held') return 'held'
+  if (state === 'later') return 'retrying'
+  if (state === 'dead' || group.deadLetters.get(job.position)) return 'dead'
+  const isEarly = job.isDeferred && job.runAtMs > dueToMs && !isForced
+  return isEarly ? 'scheduled' : 'waiting'
 }

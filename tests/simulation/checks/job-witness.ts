@@ -104,6 +104,8 @@ export class JobWitness implements Observer {
 
   #carryOut([name, op]: AddressedOp, answer): void {
     if (name === QUEUE) this.#see(op as QueueOp, answer)
+    if (!this.#queue.notesDiscards)
+      for (const model of this.groups.values()) model.noteOlderFormat()
     this.#records.carryOut([[name, op]], NO_EVENTS)
     if (name !== 'retention') return
     const { cuts } = this.#records
@@ -150,6 +152,8 @@ export class JobWitness implements Observer {
       model.change(op.settings, this.#queue.groupAt(answer.group))
     } else if (op.type === 'remove') this.groups.delete(op.group)
     else if ('group' in op)
-      this.groups.get(op.group)?.see(op, answer, this.#queue.groupAt(op.group)!, this.#world.wallMs)
+      this.groups
+        .get(op.group)
+        ?.see(op, answer, this.#queue.groupAt(op.group)!, this.#world.wallMs, this.#queue.dueToMs)
   }
 }

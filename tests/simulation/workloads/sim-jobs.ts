@@ -1,7 +1,9 @@
 // Producers that schedule jobs, workers, and operators who steer and erase them, each through any node.
 // One clock is a year ahead or behind, and some clusters begin with the log format before scheduling.
 
+import { DISCARDABLE_STATES } from '../../../client/contract/api/queue.ts'
 import { SekaliError } from '../../../client/errors.ts'
+import { progressOf } from '../../../node/capabilities/queue/local/statuses.ts'
 import type { Group } from '../../../node/capabilities/queue/replicated/group.ts'
 import { EventCursor } from '../../../node/machine/formats/command.ts'
 import {
@@ -27,6 +29,11 @@ const DAY_SEC = 86_400
 const YEAR_MS = 365 * DAY_SEC * 1_000
 const ALL_DONE_US = 300 * SECOND
 const ACK_ALONE = { conditions: [], results: null, next: null }
+
+/** Every other discard names two of the states. */
+function expectedFor([first = 0]: readonly number[]) {
+  return first % 2 === 0 ? undefined : DISCARDABLE_STATES.slice(first % 3).slice(0, 2)
+}
 
 export class Jobs {
   readonly #cluster: SimCluster
@@ -242,7 +249,7 @@ export class Jobs {
       const replay = { name: random.pick(['fix', 'again']), hasNewResults: false }
       const rate = { count: random.between(1, 6), seconds: random.between(1, 2) }
       return random.pick([
-        () => steering.discard(group, random.chance(0.8) ? open : done),
+        () => steering.discard(group, random.chance(0.8) ? open : done, expectedFor(open)),
         () => steering.replay(group, random.chance(0.7) ? done : open.slice(0, 1), replay),
         () => steering.runNow(group, random.pick([open, open, done, undefined])),
         () => steering.retryNow(group, random.pick([open, undefined])),
@@ -291,7 +298,12 @@ export class Jobs {
       await sweep.catchUp(group)
       const figures = await desk.figures.of(group)
       if (!isAtRest(group)) return false
-      this.#witness.groups.get(group.number)!.checkFigures(figures, group, service.machine.dueToMs)
+      const model = this.#witness.groups.get(group.number)!
+      model.checkFigures(figures, group, service.machine.dueToMs)
+      for (const { position, isDeferred, runAtMs, isForgotten } of model.done.values()) {
+        const match = isDeferred ? ([position, null, runAtMs] as const) : ([position] as const)
+        if (!isForgotten) model.checkEnd(position, progressOf(match, group, desk))
+      }
     }
     return true
   }

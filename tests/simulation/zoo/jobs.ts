@@ -145,6 +145,24 @@ const STEERING = [
     'if (false)',
   ),
   job(
+    'capabilities/queue/replicated/steering.ts',
+    'a discard takes a message in a state that it does not expect',
+    'if (states === undefined) return matches',
+    'return matches.filter(([at]) => !states || group.messages.get(at)?.state !== "held")',
+  ),
+  job(
+    'capabilities/queue/replicated/groups.ts',
+    'a restart makes discarded jobs look as if they had run',
+    'all.discards ?? []',
+    '[]',
+  ),
+  job(
+    'capabilities/queue/replicated/steering.ts',
+    'a discarded job that has run in a replay still looks discarded',
+    'groups.setDiscarded(group, fresh.map(positionOf), false)',
+    '',
+  ),
+  job(
     'capabilities/queue/replicated/queue-machine.ts',
     'to put a message off counts as a failure',
     "mode === 'later' ? putOff : failedOnce",

@@ -24,7 +24,7 @@ from ._queue_models import (
 )
 from ._router import Router
 from ._settings import in_range
-from ._sources import SOURCES_LIMIT_DEFAULT, discard_source, sum_of_shards
+from ._sources import SOURCES_LIMIT_DEFAULT, discard_source, expected_states, sum_of_shards
 from ._steering import POSITIONS_MAX, in_each, steer
 from ._wire import plain, seconds_of
 
@@ -116,12 +116,13 @@ class AsyncConsumerGroup:
 
         With `source`, those that workers hold go on, and each request has a deadline of its own.
         """
-        source, state = which.pop("source", None), which.pop("state", None)
+        source, states = which.pop("source", None), expected_states(which.pop("state", None))
         if source is not None and all(value is None for value in which.values()):
-            return await discard_source(self, source, state, len(await self._clusters()) > 1)
-        if source is not None or state is not None:
-            raise TypeError("state needs source, and source goes with no other argument")
-        return await steer(self._router, self._names, "discard", which)
+            return await discard_source(self, source, states, len(await self._clusters()) > 1)
+        if source is not None:
+            raise TypeError("source goes with no other argument than state")
+        fields = {} if states is None else {"state": states}
+        return await steer(self._router, self._names, "discard", which, **fields)
 
     async def redrive(
         self, state: Literal["dead", "retrying", "scheduled"] = "dead", **which: Unpack[Which]
@@ -139,12 +140,19 @@ class AsyncConsumerGroup:
         )
 
     async def messages(
-        self, state: State, *, reason: str | None = None, source: str | None = None
+        self,
+        state: State,
+        *,
+        reason: str | None = None,
+        source: str | None = None,
+        discarded: bool | None = None,
     ) -> AsyncIterator[MessageInfo]:
         """Iterates over the messages in a state. `reason` is a pattern from `reasons`."""
         after = None
         while True:
-            page = await self.page(state, reason=reason, source=source, after=after)
+            page = await self.page(
+                state, reason=reason, source=source, discarded=discarded, after=after
+            )
             for message in page.messages:
                 yield message
             if (after := page.next) is None:
@@ -156,6 +164,7 @@ class AsyncConsumerGroup:
         *,
         reason: str | None = None,
         source: str | None = None,
+        discarded: bool | None = None,
         after: str | None = None,
         page_size: int | None = None,
     ) -> MessagesPage:
@@ -165,6 +174,7 @@ class AsyncConsumerGroup:
             "state": state,
             "reason": reason,
             "source": source,
+            "discarded": discarded,
             "limit": page_size,
         }
         if len(clusters) == 1:

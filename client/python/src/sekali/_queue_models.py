@@ -7,6 +7,7 @@ from typing import Any, Literal, TypedDict
 from ._runtime import T
 
 State = Literal["scheduled", "waiting", "held", "retrying", "dead", "done", "skipped", "unknown"]
+Discardable = Literal["scheduled", "waiting", "retrying", "dead"]
 
 
 class GroupSettings(TypedDict, total=False):
@@ -45,8 +46,8 @@ class Which(TypedDict, total=False):
 class DiscardOptions(Which, total=False):
     source: str
     """In place of the others: the waiting, retrying and scheduled messages of this source."""
-    state: Literal["waiting", "retrying", "scheduled", "dead"]
-    """With `source`: only its messages in this state. Dead ones are discarded only in this way."""
+    state: Discardable | Sequence[Discardable]
+    """Only the messages in this state, or in one of these. A `source` needs it for dead ones."""
 
 
 @dataclass(slots=True)
@@ -86,6 +87,8 @@ class GroupInfo:
     counted_at: str | None = None
     """Only for a group over many topics, whose counts can be a minute old."""
     fair: bool = False
+    discarded: int = 0
+    """Those of `done` that are known to be discarded."""
 
 
 @dataclass(slots=True)
@@ -106,7 +109,9 @@ class MessageInfo:
     due_at: str | None = None
     replay: str | None = None
     discarded: bool = False
-    """A scheduled message that was cancelled has this until its time."""
+    """With the state `done`: it was discarded, and no worker has finished it."""
+    maybe_discarded: bool = False
+    """The group does not know whether it was acknowledged or discarded."""
 
 
 @dataclass(slots=True)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from ._errors import InvalidRequest, SekaliError
-from ._queue_models import Source, Sources, State, Steered, Which
+from ._queue_models import Discardable, DiscardOptions, Source, Sources, Steered
 from ._steering import POSITIONS_MAX, in_part
 
 if TYPE_CHECKING:
@@ -15,7 +15,7 @@ SOURCES_LIMIT_DEFAULT = 20
 
 # The waiting jobs are first, because in an ordered group they would start as soon as a retrying one
 # is gone. They are also last, because jobs fall due meanwhile. Dead jobs stay for diagnosis.
-_PASSES: tuple[State, ...] = ("waiting", "scheduled", "retrying", "waiting")
+_PASSES: tuple[Discardable, ...] = ("waiting", "scheduled", "retrying", "waiting")
 # After a refusal, this share of the positions is left to the workers until the others are gone.
 _HEAD_START = 1 / 8
 
@@ -36,20 +36,29 @@ def _backlog(source: Source) -> int:
     return source.waiting + source.held + source.retrying
 
 
+def expected_states(state: object) -> list[Discardable] | None:
+    if state is None:
+        return None
+    states: list[Any] = list(state) if isinstance(state, list | tuple) else [state]
+    if not states or any(each not in ("dead", *_PASSES) for each in states):
+        raise ValueError(
+            f"state must be waiting, retrying, scheduled or dead, or a list of them, not {state!r}"
+        )
+    return states
+
+
 async def discard_source(
-    group: AsyncConsumerGroup, source: str, state: State | None, spans_shards: bool
+    group: AsyncConsumerGroup, source: str, states: list[Discardable] | None, spans_shards: bool
 ) -> Steered:
     if not isinstance(source, str):
         raise TypeError(f"source must be a str, not {source!r}")
-    if state not in (None, "dead", *_PASSES):
-        raise ValueError(f"state must be waiting, retrying, scheduled or dead, not {state!r}")
     total = Steered(0)
     try:
-        for each in _PASSES if state is None else (state,):
+        for each in states or _PASSES:
             after = None
             while True:
                 page = await group.page(each, source=source, after=after, page_size=POSITIONS_MAX)
-                where: Which = {}
+                where: DiscardOptions = {"state": states or sorted(set(_PASSES))}
                 if spans_shards and page.messages:
                     where["shard"] = page.messages[0].shard
                 await _discard(group, [one.position for one in page.messages], where, total)
@@ -63,7 +72,7 @@ async def discard_source(
 
 
 async def _discard(
-    group: AsyncConsumerGroup, positions: list[int], where: Which, total: Steered
+    group: AsyncConsumerGroup, positions: list[int], where: DiscardOptions, total: Steered
 ) -> None:
     """A node refuses the whole request if a worker holds one message, and names those positions.
 
@@ -75,7 +84,7 @@ async def _discard(
         if not (part := parts.pop()):
             continue
         try:
-            which: Which = {**where, "positions": part}
+            which: DiscardOptions = {**where, "positions": part}
             steered = await group.discard(**which)
         except InvalidRequest as error:
             refused = set(error.facts.get("positions", ()))

@@ -84,7 +84,7 @@ def _checked(action: str, topic: str, given: Which) -> Which:
     forms = [{"event_id"}, {"event_id", "topic"}, {"positions"}, {"positions", "shard"}]
     which = cast(Which, without_none(**given))
     if (given or action != "redrive") and set(which) not in forms:
-        more = ", or source (and state)" if action == "discard" else ""
+        more = ", or source" if action == "discard" else ""
         raise TypeError(
             f"{action} needs either event_id (and topic) or positions (and shard){more}"
         )

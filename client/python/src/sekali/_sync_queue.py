@@ -39,13 +39,20 @@ class ConsumerGroup:
     sources = _blocking(AsyncConsumerGroup.sources)
 
     def messages(
-        self, state: State, *, reason: str | None = None, source: str | None = None
+        self,
+        state: State,
+        *,
+        reason: str | None = None,
+        source: str | None = None,
+        discarded: bool | None = None,
     ) -> Iterator[MessageInfo]:
         """Iterates over the messages in a state. `reason` is a pattern from `reasons`."""
-        page = self.page(state, reason=reason, source=source)
+        page = self.page(state, reason=reason, source=source, discarded=discarded)
         yield from page.messages
         while page.next is not None:
-            page = self.page(state, reason=reason, source=source, after=page.next)
+            page = self.page(
+                state, reason=reason, source=source, discarded=discarded, after=page.next
+            )
             yield from page.messages
 
 

@@ -12,17 +12,20 @@ export class AskError extends Error {
   /**
    * @param {string} message
    * @param {Response} [response] absent if none came
-   * @param {{ field?: string, positions?: number[] }} [refused] the parameter or the messages that the node has refused
+   * @param {{ code?: string, field?: string, positions?: number[] }} [refused] the parameter or the messages that the node has refused
    */
-  constructor(message, response, { field, positions = [] } = {}) {
+  constructor(message, response, { code, field, positions = [] } = {}) {
     super(message)
     this.status = response?.status ?? null
+    this.code = code
     this.field = field
     this.positions = positions
     this.shard = response?.headers.get('sekali-shard')
     this.retryAfterMs = 1_000 * Number(response?.headers.get('retry-after')) || null
     /** 502 and 504 come from a proxy whose node is away. */
     this.isTransient = this.status === null || [429, 502, 503, 504].includes(this.status)
+    /** Nobody knows whether a write has taken effect. */
+    this.mayHaveEffect = code === undefined ? this.isTransient : code === 'outcome_unknown'
   }
 }
 
@@ -95,8 +98,8 @@ export function limited(everyMs, refresh) {
  */
 function refusal(response, text) {
   try {
-    const { title, detail, field, positions } = JSON.parse(text)
-    return new AskError(`${title}: ${detail}.`, response, { field, positions })
+    const { title, detail, code, field, positions } = JSON.parse(text)
+    return new AskError(`${title}: ${detail}.`, response, { code, field, positions })
   } catch {
     return new AskError(`This node answered with status ${response.status}.`, response)
   }

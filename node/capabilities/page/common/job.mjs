@@ -1,5 +1,6 @@
 // The state of a message in one consumer group, as the explorer and the page of jobs both show it.
 
+import { shownStateOf } from '../../../../client/contract/api/queue-discards.mjs'
 import { fieldTerm, queryFault, quote } from '../../../../client/contract/query/query.mjs'
 import { element } from './dom.mjs'
 import { counted, localTime } from './format.mjs'
@@ -24,18 +25,21 @@ export function address(path, parameters) {
 }
 
 /** @param {Status} status */
-export function groupLink({ group, group_topic: topic, state }) {
+export function groupLink(status) {
+  const { group, group_topic: topic } = status
   return element(
     'a',
-    { href: address('jobs', { topic, group, state }), title: topic },
+    { href: address('jobs', { topic, group, state: shownStateOf(status) }), title: topic },
     element('bdi', {}, group),
   )
 }
 
 /** @param {Status} status */
-export function stateOf({ state, due_at, failures, replay, reason, discarded }) {
+export function stateOf(status) {
+  const { due_at, failures, replay, reason, maybe_discarded } = status
+  const state = maybe_discarded ? 'done or discarded' : shownStateOf(status)
   const facts = [
-    discarded && 'discarded before its time',
+    maybe_discarded && 'the group does not know which',
     due_at && `${state === 'held' ? 'until' : 'due'} ${localTime(Date.parse(due_at), 1_000)}`,
     failures && counted(failures, 'failure'),
     replay && `replay ${replay}`,
@@ -51,12 +55,12 @@ export function stateOf({ state, due_at, failures, replay, reason, discarded }) 
 
 /** @param {Status} status */
 export function linksOf(status) {
-  const { group, key, state, received_at, discarded } = status
+  const { group, key, state, received_at, discarded, maybe_discarded } = status
   const since = new Date(Date.parse(received_at) - CLOCK_MARGIN_MS).toISOString()
   /** @type {(text: string, q: string) => HTMLElement} */
   const link = (text, q) => element('a', { href: address('explore', { q, since }) }, text)
   const logs = link('Logs', logsQuery(status))
-  return state === 'done' && !discarded
+  return (state === 'done' && !discarded) || maybe_discarded
     ? [logs, link('Results', `event_id:${quote(`${group}/${key}/`)}*`)]
     : [logs]
 }

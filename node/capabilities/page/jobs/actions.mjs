@@ -1,33 +1,32 @@
 // The buttons that change a group. One for many messages asks first, and touches only those that it had listed by then.
 
 import { AFTER_REMOVAL, droppedBy } from '../../../../client/contract/api/group-removal.mjs'
+import { shownStateOf } from '../../../../client/contract/api/queue-discards.mjs'
 import { PASSES_OF_SOURCE } from '../../../../client/contract/api/queue-sources.mjs'
-import { sendWithoutRefused } from '../../../../client/contract/api/refused-positions.mjs'
 import { AskError } from '../common/ask.mjs'
 import { button, byId, setAttributes, setText } from '../common/dom.mjs'
 import { counted, whole } from '../common/format.mjs'
 import { address } from '../common/job.mjs'
+import { Change, PENDING, POSITIONS_PER_REQUEST } from './changes.mjs'
 import { noteFocus } from './focus.mjs'
-import { get, send, shard } from './requests.mjs'
+import { get, getMessages, nullFor, patiently, send, shard } from './requests.mjs'
 
 /**
  * @typedef {import('./requests.mjs').Listing} Listing
- * @typedef {Listing & { count: number, one?: { id: string, position: number } }} Choice
+ * @typedef {Listing & { count: number, readOnly: boolean, one?: { id: string, position: number } }} Choice
  *   `count` is Infinity if only a list can tell it.
  * @typedef {typeof ACTIONS[number]} Action
  */
 
-const POSITIONS_PER_REQUEST = 1_000
-/** In place of a state: all that a discard of a source covers. */
-export const PENDING = 'waiting, retrying or scheduled'
 const RUNS = { route: '/queue/redrive', effect: 'Workers get them as soon as they are free.' }
 const ACTIONS = [
-  { ...RUNS, verb: 'Retry', done: 'Retried', states: ['dead', 'retrying'] },
-  { ...RUNS, verb: 'Run', done: 'Queued', states: ['scheduled'] },
+  { ...RUNS, verb: 'Retry', doing: 'Retrying', done: 'Retried', states: ['dead', 'retrying'] },
+  { ...RUNS, verb: 'Run', doing: 'Queueing', done: 'Queued', states: ['scheduled'] },
   {
     route: '/queue/discard',
     effect: 'No worker of this group gets a discarded message. Its event stays.',
     verb: 'Discard',
+    doing: 'Discarding',
     done: 'Discarded',
     states: ['dead', 'retrying', 'scheduled', 'waiting', PENDING],
   },
@@ -43,6 +42,7 @@ byId('no', HTMLButtonElement).addEventListener('click', () => dialog.close())
 
 /** @param {Choice} choice */
 export function buttonsFor(choice) {
+  if (choice.readOnly) return []
   return ACTIONS.filter(({ states }) => states.includes(choice.state)).map((action) => {
     const press = async (/** @type {MouseEvent} */ { detail }) => {
       // The second click of a double click can meet the next row.
@@ -64,13 +64,13 @@ function labelOf({ verb }, { one, count }) {
 
 /** @type {(action: Action, shown: Choice) => Promise<void>} */
 async function steer(action, shown) {
-  const pages = shown.one ? [[shown.one.position]] : await pagesOf(shown)
-  const choice = { ...shown, count: pages.flat().length }
+  const positions = shown.one ? [shown.one.position] : await positionsOf(shown)
+  const choice = { ...shown, count: positions.length }
   setText(outcome, choice.count === 0 ? `No such message is ${choice.state} any more.` : '')
   if (choice.count === 0) return
   const isHarmless = choice.one && action.route === RUNS.route
   if (isHarmless || (await confirms(action, choice, labelOf(action, choice))))
-    await change(action, choice, pages)
+    await change(action, choice, positions)
 }
 
 /**
@@ -135,34 +135,38 @@ async function asks(title, text, label) {
   return dialog.returnValue === 'yes'
 }
 
-/** @type {(action: Action, choice: Choice, pages: number[][]) => Promise<void>} */
-async function change({ route, done }, choice, pages) {
-  const { topic, group, state, count, one } = choice
-  let changed = 0
-  const summary = () => `${done} ${whole(changed)} of ${counted(count, 'message')}.`
-  const sendPart = async (/** @type {readonly number[]} */ positions) => {
-    const request = { topic, group, positions, ...(route === RUNS.route && { state }) }
-    const { redriven, discarded = [] } =
-      /** @type {{ redriven?: number, discarded?: number[] }} */ (
-        await send('POST', route, request)
-      )
-    changed += redriven ?? discarded.length
+/** @type {(action: Action, choice: Choice, positions: number[]) => Promise<void>} */
+async function change(action, choice, positions) {
+  const made = new Change(action, choice, positions)
+  try {
+    await made.run((progress) => setText(outcome, progress))
+  } finally {
+    setText(outcome, made.result)
   }
-  const refusedBy = (/** @type {unknown} */ error) =>
-    error instanceof AskError && !one ? error.positions : []
-  for (const positions of pages) {
-    await sendWithoutRefused(positions, { send: sendPart, refusedBy })
-    setText(outcome, summary())
-  }
-  if (changed < count)
-    setText(
-      outcome,
-      `${summary()} The others are no longer ${state}${route === RUNS.route ? ', or the group is full' : ''}.`,
-    )
+  if (made.count === choice.count) return
+  const why = choice.one ? await fateOf(choice, choice.one) : fateOfOthers(action, choice, made)
+  setText(outcome, `${made.result} ${why}`)
+}
+
+/** @type {(action: Action, choice: Choice, made: Change) => string} */
+function fateOfOthers({ route }, { state }, { isInDoubt }) {
+  const others = `no longer ${state}${route === RUNS.route ? ', or the group is full' : ''}.`
+  return isInDoubt
+    ? `A response was lost. The others were changed by that request, or are ${others}`
+    : `The others are ${others}`
+}
+
+/** @type {(choice: Choice, one: { position: number }) => Promise<string>} */
+async function fateOf({ topic, group, state }, { position }) {
+  const answer = await get('/queue/messages', { topic, group, position }).catch(nullFor(404))
+  const status = answer?.messages.find(({ group_topic }) => group_topic === topic)
+  if (status === undefined) return 'Its event was deleted.'
+  if (status.state === state) return 'The group is full.'
+  return status.state === 'held' ? 'It is running.' : `It is ${shownStateOf(status)} now.`
 }
 
 /** @param {Choice} choice */
-async function pagesOf({ topic, group, state: chosen, reason, source, count }) {
+async function positionsOf({ topic, group, state: chosen, reason = null, source = null, count }) {
   // A message can change its state between two lists.
   const found = /** @type {Set<number>} */ (new Set())
   for (const state of chosen === PENDING ? PASSES_OF_SOURCE : [chosen]) {
@@ -171,15 +175,12 @@ async function pagesOf({ topic, group, state: chosen, reason, source, count }) {
       setText(outcome, `Listing the messages: ${whole(found.size)} so far …`)
       const limit = Math.min(count - found.size, POSITIONS_PER_REQUEST)
       const query = { topic, group, state, reason, source, after, limit }
-      const page = await get('/queue/messages', query)
+      const page = await patiently(() => getMessages(query))
       for (const { position } of page.messages) found.add(position)
       after = page.next
     }
   }
-  const positions = [...found]
-  return Array.from({ length: Math.ceil(found.size / POSITIONS_PER_REQUEST) }, (_, place) =>
-    positions.slice(place * POSITIONS_PER_REQUEST, (place + 1) * POSITIONS_PER_REQUEST),
-  )
+  return [...found]
 }
 
 /** @param {() => Promise<void>} act */

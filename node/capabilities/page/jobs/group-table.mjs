@@ -1,5 +1,6 @@
 // The table of consumer groups. Each count links to the messages of its state.
 
+import { withShownCounts } from '../../../../client/contract/api/queue-discards.mjs'
 import { button, byId, element, reconcile, setAttributes, setText } from '../common/dom.mjs'
 import { coarseSpan, counted, localTime, rate, whole } from '../common/format.mjs'
 import { address, TONES } from '../common/job.mjs'
@@ -15,6 +16,7 @@ export const COUNTED = /** @type {const} */ ([
   'retrying',
   'dead',
   'done',
+  'discarded',
 ])
 const FIRST_ROWS = 50
 const ROWS_WITHOUT_FILTER = 10
@@ -60,7 +62,8 @@ export const groupsWanted = () =>
  * @param {import('./requests.mjs').Answers['/queue/groups']} answer
  * @param {string} [state] whose messages the page lists
  */
-export function showGroups({ groups: all, total = all.length }, state = '') {
+export function showGroups({ groups: given, total = given.length }, state = '') {
+  const all = given.map(withShownCounts)
   unloaded = total - all.length
   for (const group of all.toSorted((one, other) => other.dead - one.dead))
     if (!ranks.has(keyOf(group))) ranks.set(keyOf(group), ranks.size)
@@ -153,6 +156,7 @@ function fillRow(row, group) {
   setText(part('[data-label="done/s"]'), rate(paceOf(group)))
   setText(part('[data-label="oldest"]'), seconds === null ? '–' : coarseSpan(1_000 * seconds))
   setText(part('button'), group.paused ? 'Resume' : 'Pause')
+  part('button').hidden = group.read_only === true
   part('.badge').hidden = !group.paused
   part('.stall').hidden = !group.stalled
 }

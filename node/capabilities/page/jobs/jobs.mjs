@@ -6,9 +6,11 @@ import { AskError } from '../common/ask.mjs'
 import { byId, setAttributes, setText } from '../common/dom.mjs'
 import { address } from '../common/job.mjs'
 import { removeGroup } from './actions.mjs'
+import { findJobs } from './find.mjs'
+import { noteFocus } from './focus.mjs'
 import { COUNTED, groupsWanted, showGroups } from './group-table.mjs'
 import { showBulk, showMessages, showReasons, showSources } from './lists.mjs'
-import { get, shard } from './requests.mjs'
+import { get, getMessages, nullFor, shard } from './requests.mjs'
 
 /** @typedef {import('./requests.mjs').Listing} Listing */
 
@@ -17,14 +19,14 @@ const REFRESH_MS = 2_000
 const REST_FACTOR = 5
 const REST_MS_MAX = 15_000
 const PAGE_ROWS = 50
-/** A node reads in proportion to the limit, and a source may wait behind a large backlog. */
-const SPARSE_PAGE_ROWS = 1_000
 const SOURCE_ROWS = 5
-const EMPTY_PAGES_MAX = 20
+const PAGE_REQUESTS_MAX = 20
 const BY_URGENCY = /** @type {const} */ (['dead', 'retrying', 'held', 'waiting', 'scheduled'])
 
 const asked = Object.fromEntries(new URLSearchParams(location.search))
 const idField = byId('id', HTMLInputElement)
+const sourceField = byId('source', HTMLInputElement)
+const sourceSearch = byId('find-source', HTMLFormElement)
 const remove = byId('remove', HTMLButtonElement)
 
 async function showView() {
@@ -37,14 +39,16 @@ async function showView() {
 /** @type {(topic: string, group: string) => Promise<void>} */
 async function showGroup(topic, group) {
   const { groups } = await get('/queue/groups', { topic, group })
-  asked.state ??= BY_URGENCY.find((state) => groups[0]?.[state]) ?? 'done'
   const { reason = null, source = null } = asked
+  asked.state ??= await firstStateOf({ topic, group, source }, groups[0])
   const listing = { topic, group, state: asked.state, reason, source }
+  const readOnly = groups[0]?.read_only === true
   showGroups({ groups }, listing.state)
-  remove.hidden = false
+  remove.hidden = readOnly
   remove.onclick = () => removeGroup({ topic, group })
   const rows = await showPage(listing).catch(nullFor(403))
-  showBulk({ ...listing, count: rows === null ? 0 : countOf(listing, groups[0], rows) })
+  sourceSearch.hidden = rows === null
+  showBulk({ ...listing, readOnly, count: rows === null ? 0 : countOf(listing, groups[0], rows) })
   if (rows === null) {
     const rights = listing.reason === null ? 'read or work' : 'work, or read and observe'
     return showMessages([], {
@@ -54,16 +58,46 @@ async function showGroup(topic, group) {
   }
   const hasBacklog = groups.some((one) => backlogOf(one) > 0)
   const backlog = hasBacklog && (await get('/queue/sources', { topic, group, limit: SOURCE_ROWS }))
-  showSources(listing, backlog || { sources: [], others: 0, uncounted: 0 })
+  showSources(listing, backlog || { sources: [], others: 0, uncounted: 0 }, readOnly)
   // The reasons and their buttons are about all sources.
   if (listing.state !== 'dead' || source !== null) return
   const reasons = await get('/queue/reasons', { topic, group }).catch(nullFor(403))
-  if (reasons !== null) showReasons(listing, reasons)
+  if (reasons !== null) showReasons(listing, reasons, readOnly)
   else
     setText(
       byId('messages-note', HTMLParagraphElement),
       'To see the reasons, you need the right work or observe.',
     )
+}
+
+/**
+ * The most urgent state in which the group, or its chosen source, has messages.
+ * @type {(names: Omit<Listing, 'state'>, group: import('./requests.mjs').Group | undefined) => Promise<string>}
+ */
+async function firstStateOf(names, group) {
+  for (const state of BY_URGENCY.filter((state) => group?.[state])) {
+    if (names.source === null) return state
+    const page = await filledPage({ ...names, state }, 1).catch(nullFor(403))
+    if (page?.messages.length) return state
+  }
+  return 'done'
+}
+
+/**
+ * A node responds with a short page when it has read enough for one request.
+ * @type {(listing: Listing, rows: number, after?: string) => ReturnType<typeof getMessages>}
+ */
+async function filledPage(listing, rows, after) {
+  const wanted = { ...listing, preview: 'true' }
+  const page = await getMessages({ ...wanted, limit: rows, after })
+  for (let left = PAGE_REQUESTS_MAX - 1; left > 0 && page.next !== null; left -= 1) {
+    const limit = rows - page.messages.length
+    if (limit === 0) break
+    const { messages, next } = await getMessages({ ...wanted, limit, after: page.next })
+    page.messages.push(...messages)
+    page.next = next
+  }
+  return page
 }
 
 /**
@@ -83,15 +117,7 @@ function countOf({ state, reason, source }, group, rows) {
 async function showPage(listing) {
   const { state, reason, source } = listing
   const whose = source ? `, from ${source}` : ', without a source'
-  const wanted = { ...listing, limit: PAGE_ROWS, preview: 'true' }
-  let page = await get('/queue/messages', { ...wanted, after: asked.after })
-  const limit = source === null ? PAGE_ROWS : SPARSE_PAGE_ROWS
-  for (
-    let pages = 0;
-    page.messages.length === 0 && page.next !== null && pages < EMPTY_PAGES_MAX;
-    pages++
-  )
-    page = await get('/queue/messages', { ...wanted, limit, after: page.next })
+  const page = await filledPage(listing, PAGE_ROWS, asked.after)
   showMessages(page.messages, {
     title: `Messages that are ${state}${reason ? `: ${reason}` : ''}${source === null ? '' : whose}`,
     note:
@@ -105,28 +131,23 @@ async function showPage(listing) {
 
 /** @param {string} id */
 async function showJob(id) {
-  const { topic = '**', position } = asked
-  const event = position ? { position } : { id }
-  const answer = await get('/queue/messages', { topic, ...event, preview: 'true' }).catch(
-    nullFor(404),
-  )
-  // After a restore, the position in a link can be that of another event.
-  const messages = answer?.messages.filter((message) => message.id === id) ?? []
-  const note =
-    answer?.messages.length === 0
-      ? 'The event is stored, but no consumer group has its topic.'
-      : `No event that you may read has this id${shard === null ? '' : ' in this shard'}. For a CloudEvent, search the events for ${fieldTerm('event_id', id)}.`
-  showMessages(messages, {
+  const { messages, isComplete } = await findJobs(id, asked)
+  const none = messages
+    ? 'The event is stored, but no consumer group has its topic.'
+    : `No event that you may read has this id${shard === null ? '' : ' in this shard'}.`
+  const rest = `Not all CloudEvents were searched; for the others, search the events for ${fieldTerm('event_id', id)}.`
+  showMessages(messages ?? [], {
     title: 'Its state in each group',
-    note: messages.length === 0 ? note : '',
+    note: [!messages?.length && none, !isComplete && rest].filter(Boolean).join(' '),
     namesGroups: true,
   })
 }
 
-/** @type {(status: number) => (error: unknown) => null} */
-const nullFor = (status) => (error) => {
-  if (error instanceof AskError && error.status === status) return null
-  throw error
+/** Nothing of a removed group is true any more, and none of its buttons would work. */
+function hidePanels() {
+  const restoreFocus = noteFocus()
+  for (const panel of document.querySelectorAll('section')) panel.hidden = true
+  restoreFocus()
 }
 
 async function refresh() {
@@ -136,6 +157,7 @@ async function refresh() {
   } catch (error) {
     if (!(error instanceof AskError)) throw error
     trouble = error.message
+    if (error.code === 'group_not_found') hidePanels()
   }
   setText(byId('trouble', HTMLParagraphElement), trouble)
   setAttributes(document.body, { 'data-live': trouble ? 'no' : 'yes' })
@@ -167,5 +189,11 @@ document.title = `${title} · sekali`
 byId('find', HTMLFormElement).addEventListener('submit', (submit) => {
   submit.preventDefault()
   location.assign(address('jobs', { id: idField.value.trim() }))
+})
+sourceField.value = asked.source ?? ''
+sourceSearch.addEventListener('submit', (submit) => {
+  submit.preventDefault()
+  const { topic, group } = asked
+  location.assign(address('jobs', { topic, group, source: sourceField.value || null }))
 })
 void keepFresh()

@@ -1,15 +1,19 @@
 // The lists of messages, of the sources with the largest backlog, and of the reasons for which messages have died.
 
+import { shownStateOf } from '../../../../client/contract/api/queue-discards.mjs'
 import { fieldTerm } from '../../../../client/contract/query/query.mjs'
 import { byId, element, reconcile, setAttributes, setText } from '../common/dom.mjs'
 import { localTime, whole } from '../common/format.mjs'
 import { address, groupLink, linksOf, stateOf } from '../common/job.mjs'
-import { buttonsFor, PENDING } from './actions.mjs'
+import { buttonsFor } from './actions.mjs'
+import { PENDING } from './changes.mjs'
 import { noteFocus } from './focus.mjs'
 
 /**
  * @typedef {import('../common/job.mjs').Status} Status
  * @typedef {import('./actions.mjs').Choice} Choice
+ * @typedef {{ source: string, waiting?: number, held?: number, retrying?: number }} SourceRow
+ *   A source that is not among the largest has no counts.
  */
 
 /**
@@ -54,8 +58,9 @@ export function showBulk(choice) {
 /**
  * @param {import('./requests.mjs').Listing} listing
  * @param {import('./requests.mjs').Answers['/queue/reasons']} answer
+ * @param {boolean} readOnly
  */
-export function showReasons(listing, { reasons, others }) {
+export function showReasons(listing, { reasons, others }, readOnly) {
   const restoreFocus = noteFocus()
   byId('reasons-panel', HTMLElement).hidden = reasons.length === 0
   setText(
@@ -73,7 +78,7 @@ export function showReasons(listing, { reasons, others }) {
         title: example,
         'aria-current': reason === listing.reason && 'true',
       }
-      fill(row, { count, example }, [
+      fill(row, { count, example, readOnly }, [
         element(
           'div',
           {},
@@ -81,7 +86,7 @@ export function showReasons(listing, { reasons, others }) {
           ' ',
           element('a', link, element('bdi', {}, reason || 'no reason given')),
         ),
-        actions(...buttonsFor({ ...listing, reason, count })),
+        actions(...buttonsFor({ ...listing, reason, count, readOnly })),
       ])
     },
   )
@@ -91,10 +96,16 @@ export function showReasons(listing, { reasons, others }) {
 /**
  * @param {import('./requests.mjs').Listing} listing
  * @param {import('./requests.mjs').Answers['/queue/sources']} answer
+ * @param {boolean} readOnly
  */
-export function showSources(listing, { sources, others, uncounted }) {
+export function showSources(listing, { sources: largest, others, uncounted }, readOnly) {
   const restoreFocus = noteFocus()
-  byId('sources-panel', HTMLElement).hidden = sources.every(({ source }) => source === '')
+  const { source: chosen = null } = listing
+  const isMissing = chosen !== null && !largest.some(({ source }) => source === chosen)
+  /** @type {SourceRow[]} */
+  const sources = isMissing ? [...largest, { source: chosen }] : largest
+  byId('sources-panel', HTMLElement).hidden =
+    chosen === null && sources.every(({ source }) => source === '')
   const notes = [
     others > 0 && `${whole(others)} more have other sources.`,
     uncounted > 0 && `${whole(uncounted)} more are not counted by source.`,
@@ -105,16 +116,17 @@ export function showSources(listing, { sources, others, uncounted }) {
     sources,
     ({ source }) => source,
     () => element('li'),
-    (row, counts) => fill(row, counts, sourceCells(listing, counts)),
+    (row, counts) => fill(row, { counts, readOnly }, sourceCells(listing, counts, readOnly)),
   )
   restoreFocus()
 }
 
 /**
  * @param {import('./requests.mjs').Listing} listing
- * @param {import('./requests.mjs').Answers['/queue/sources']['sources'][number]} counts
+ * @param {SourceRow} counts
+ * @param {boolean} readOnly
  */
-function sourceCells(listing, { source, ...counts }) {
+function sourceCells(listing, { source, ...counts }, readOnly) {
   const names = { topic: listing.topic, group: listing.group, source }
   const link = (/** @type {string} */ state, text = state) => {
     const isListed = source === listing.source && state === listing.state
@@ -126,11 +138,15 @@ function sourceCells(listing, { source, ...counts }) {
     element(
       'div',
       { class: 'states' },
-      ...Object.entries(counts).map(([state, count]) => link(state, `${whole(count)} ${state}`)),
+      .../** @type {const} */ (['waiting', 'held', 'retrying']).map((state) =>
+        link(state, counts[state] === undefined ? state : `${whole(counts[state])} ${state}`),
+      ),
       link('scheduled'),
       link('dead'),
+      link('done'),
+      link('discarded'),
     ),
-    actions(...buttonsFor({ ...names, state: PENDING, count: Number.POSITIVE_INFINITY })),
+    actions(...buttonsFor({ ...names, state: PENDING, count: Number.POSITIVE_INFINITY, readOnly })),
   ]
 }
 
@@ -155,15 +171,25 @@ function messageCells(status, namesGroup) {
         { href: address('jobs', { topic, id, position: status.position }) },
         element('bdi', {}, id),
       )
-  const facts = [localTime(Date.parse(received_at), 1_000), topic, source && `from ${source}`]
+  const ofSource = address('jobs', {
+    topic: group_topic,
+    group,
+    state: shownStateOf(status),
+    source,
+  })
+  const facts = [
+    `${localTime(Date.parse(received_at), 1_000)} · ${topic}`,
+    ...(source ? [' · ', element('a', { href: ofSource }, `from ${source}`)] : []),
+  ]
+  const readOnly = status.read_only === true
   const hasPayload = payload_start && payload_start !== '{}'
   return [
-    element('div', {}, name, element('bdi', { class: 'hint' }, facts.filter(Boolean).join(' · '))),
+    element('div', {}, name, element('bdi', { class: 'hint' }, ...facts)),
     stateOf(status),
     actions(
       element('a', { href: event }, 'Event'),
       ...linksOf(status),
-      ...buttonsFor({ topic: group_topic, group, state, count: 1, one: status }),
+      ...buttonsFor({ topic: group_topic, group, state, count: 1, readOnly, one: status }),
     ),
     ...(hasPayload ? [element('bdi', { class: 'hint payload' }, payload_start)] : []),
   ]

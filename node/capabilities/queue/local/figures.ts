@@ -135,6 +135,7 @@ export class Figures {
       oldest_seconds: this.#secondsSince(waitingSince),
       oldest_unfinished_seconds: this.#secondsSince([...waitingSince, ...begunSince]),
       done: Math.max(0, stocked + released - dropped - waiting - back - held - retrying - dead),
+      discarded: record.discarded ?? 0,
     }
     return this.#parts.stalls.isStalled(group, figures) ? { ...figures, stalled: true } : figures
   }

@@ -5,31 +5,20 @@ import {
   REASON_PATTERNS_MAX,
   type ReasonsAnswer,
 } from '../../../../client/contract/api/queue-states.ts'
-import { maskWords } from '../../../../client/contract/query/masking.mjs'
-import { firstLineOf, shortened } from '../../../../client/contract/query/patterns.mjs'
+import { firstLineOf, Masker } from '../../../../client/contract/query/patterns.mjs'
 import type { Bundles } from '../replicated/bundles.ts'
 import type { Group } from '../replicated/group.ts'
 
 const REASONS_PER_TURN = 2_000
 
-/** Masking takes far longer than a lookup, and most reasons differ only in their digits, which these patterns never keep. */
-export function rememberingPatterns(): (reason: string) => string {
-  const known = new Map<string, string>()
-  return (reason) => {
-    const shape = reason.replace(/\d/g, '0')
-    if (!known.has(shape)) known.set(shape, shortened(maskWords(firstLineOf(reason))))
-    return known.get(shape)!
-  }
-}
-
 export async function reasonsOf(group: Group, bundles: Bundles): Promise<ReasonsAnswer> {
   const older = group
     .in('dead')
     .map(({ bundle }) => ({ reason: bundles.get(bundle)!.reason ?? '', count: 1 }))
-  const patterns = rememberingPatterns()
+  const masker = new Masker()
   const byPattern = new Map<string, ReasonsAnswer['reasons'][number]>()
   for (const [index, { reason, count }] of [...older, ...group.deadLetters.reasons()].entries()) {
-    const pattern = patterns(reason)
+    const pattern = masker.patternOf(firstLineOf(reason))
     const row = byPattern.get(pattern) ?? { pattern, count: 0, example: reason }
     row.count += count
     byPattern.set(pattern, row)

@@ -1,26 +1,18 @@
 // Derives the state of an event in a consumer group from the group's records and cursors.
 
 import {
-  type MessageState,
   type MessageStatus,
   PREVIEW_BYTES_MAX,
 } from '../../../../client/contract/api/queue-states.ts'
 import { type EventCursor, receivedAtMsOf } from '../../../machine/formats/command.ts'
 import { eventKey } from '../../events/index.ts'
-import type { GroupRecord, State } from '../replicated/bundle.ts'
+import { type GroupRecord, SHOWN_STATES } from '../replicated/bundle.ts'
 import type { Group } from '../replicated/group.ts'
 import type { Match } from '../replicated/ops.ts'
-import { isAhead } from '../replicated/steering.ts'
+import { unfinishedStateOf } from '../replicated/steering.ts'
+import { isPassed } from '../replicated/stock.ts'
 import { matchOf, sourceOf } from './due-events.ts'
 import type { QueueApi } from './queue-service.ts'
-
-export const SHOWN_STATES: Readonly<Record<State, MessageState>> = {
-  waiting: 'waiting',
-  back: 'waiting',
-  held: 'held',
-  later: 'retrying',
-  dead: 'dead',
-}
 
 /** What the statuses of an event have in common. */
 export interface Subject
@@ -33,7 +25,7 @@ export interface Subject
 
 type Progress = Pick<
   MessageStatus,
-  'state' | 'failures' | 'reason' | 'due_at' | 'replay' | 'discarded'
+  'state' | 'failures' | 'reason' | 'due_at' | 'replay' | 'discarded' | 'maybe_discarded'
 >
 
 const timeOf = (ms: number): string => new Date(ms).toISOString()
@@ -74,7 +66,7 @@ export function startOf({ after, start }: GroupRecord): number | null {
   return typeof start === 'number' ? start : null
 }
 
-function progressOf(match: Match, group: Group, { service, wallMs }: QueueApi): Progress {
+export function progressOf(match: Match, group: Group, { service, wallMs }: QueueApi): Progress {
   const { bundles, dueToMs } = service.machine
   const [position, , runAtMs = 0] = match
   const message = group.messages.get(position)
@@ -96,13 +88,20 @@ function progressOf(match: Match, group: Group, { service, wallMs }: QueueApi): 
       reason: letter.reason,
       replay: letter.replay?.name,
     }
-  if (isAhead(match, group))
-    return runAtMs > dueToMs
-      ? { state: 'scheduled', due_at: timeOf(runAtMs) }
-      : { state: 'waiting' }
-  if (group.parked.has(position)) return { state: 'waiting' }
-  if (group.marks.isDiscarded(position)) return { state: 'done', discarded: true }
-  const start = startOf(group.record)
-  if (start !== null) return { state: position <= start ? 'skipped' : 'done' }
-  return { state: position <= (group.record.startedBy ?? group.frontier) ? 'unknown' : 'done' }
+  const state = unfinishedStateOf(match, group, dueToMs)
+  if (state === 'scheduled') return { state, due_at: timeOf(runAtMs) }
+  return state === null ? endOf(match, group) : { state }
+}
+
+function endOf(match: Match, { record, discards, marks }: Group): Progress {
+  const [position] = match
+  if (discards.has(position) || marks.discarded.has(position))
+    return { state: 'done', discarded: true }
+  const { startedBy = record.frontier, notedAfter, notesLostTo = 0 } = record
+  const start = startOf(record)
+  if (position <= (start ?? startedBy)) return { state: start === null ? 'unknown' : 'skipped' }
+  if (position <= notesLostTo) return { state: 'unknown', maybe_discarded: true }
+  // These stay `done`, because a program may be waiting for that during the upgrade.
+  const isUnnoted = notedAfter === undefined || isPassed(match, notedAfter)
+  return isUnnoted ? { state: 'done', maybe_discarded: true } : { state: 'done' }
 }

@@ -12,9 +12,9 @@ import type { EventReader } from '../../events/index.ts'
 import type { Group } from '../replicated/group.ts'
 import { keyingOf } from '../replicated/keys.ts'
 import { CHANGED_PER_ENTRY_MAX } from '../replicated/limits.ts'
-import type { Ended, Match, QueueOp, Redriven, Replay } from '../replicated/ops.ts'
+import type { Discard, Ended, Match, QueueOp, Redriven, Replay } from '../replicated/ops.ts'
 import type { QueueMachine } from '../replicated/queue-machine.ts'
-import { isAhead } from '../replicated/steering.ts'
+import { expectedBy, isAhead } from '../replicated/steering.ts'
 import { deadAfter } from './dead-list.ts'
 import { matchesOf, matchOf, readEach } from './due-events.ts'
 
@@ -65,9 +65,18 @@ export class Steering {
     }
   }
 
-  async discard(group: Group, positions: readonly number[]): Promise<readonly number[]> {
+  async discard(
+    group: Group,
+    positions: readonly number[],
+    states?: Discard['states'],
+  ): Promise<readonly number[]> {
     const matches = await this.#own(group, positions)
-    return (await this.#ask<Ended>({ type: 'discard', group: group.number, matches })).acked
+    const plain = { type: 'discard', group: group.number, matches } as const
+    const op = { ...plain, ...(states && { states }) }
+    const { notesDiscards, dueToMs } = this.#machine
+    // Until all nodes are upgraded, only the proposer can look at the states.
+    const sent = notesDiscards ? op : { ...plain, matches: expectedBy(op, group, dueToMs) }
+    return (await this.#ask<Ended>(sent)).acked
   }
 
   async replay(

@@ -2,8 +2,9 @@
 // workers. Others are bundles: lists of messages that have the same state. From log format 2 on, dead
 // messages have records of their own (dead-letters.ts).
 
+import type { MessageState } from '../../../../client/contract/api/queue-states.ts'
 import type { SchedulePlace } from '../../../machine/formats/schedule-keys.ts'
-import type { ReplayTag, Settings, Start } from './ops.ts'
+import type { Point, ReplayTag, Settings, Start } from './ops.ts'
 import type { RateWindow } from './rate.ts'
 
 export interface GroupRecord extends Settings, RateWindow {
@@ -35,6 +36,12 @@ export interface GroupRecord extends Settings, RateWindow {
   readonly isWaitingNext?: boolean
   /** From log format 10 on: it is fair or ordered, or still has messages from such a time (turns.ts). */
   readonly takesTurns?: boolean
+  /** The rest comes with log format 11. The group has noted each discard of an event beyond this point. */
+  readonly notedAfter?: Point
+  /** The notes of discards up to this position may have been given up at their limit. */
+  readonly notesLostTo?: number
+  /** How many discards it has noted, without those that a replay has undone. */
+  readonly discarded?: number
 }
 
 /**
@@ -48,6 +55,14 @@ export interface GroupRecord extends Settings, RateWindow {
  */
 export const STATES = ['waiting', 'held', 'back', 'later', 'dead'] as const
 export type State = (typeof STATES)[number]
+
+export const SHOWN_STATES: Readonly<Record<State, MessageState>> = {
+  waiting: 'waiting',
+  back: 'waiting',
+  held: 'held',
+  later: 'retrying',
+  dead: 'dead',
+}
 
 /** A message with a turn is delivered after the event at `position`, and after lower numbers there. */
 export type Turn = readonly [position: number, number: number]
@@ -117,6 +132,13 @@ export interface DeadRecord {
   readonly dead: readonly SameDeath[]
 }
 
+/** `runs` are as in SameDeath. */
+export interface DiscardsRecord {
+  readonly group: number
+  readonly part: number
+  readonly runs: readonly number[]
+}
+
 /** Each column is a list of deltas, with commas between them (parked-parts.ts). */
 export interface ParkedRecord {
   readonly group: number
@@ -141,6 +163,7 @@ export interface TurnRecord {
 export interface MarkRecord {
   readonly group: number
   readonly place: SchedulePlace
+  /** Only from log formats 9 and 10. */
   readonly isDiscarded?: true
 }
 
@@ -156,6 +179,7 @@ export type QueueRecord =
   | GroupRecord
   | BundleRecord
   | DeadRecord
+  | DiscardsRecord
   | ParkedRecord
   | LaneRecord
   | TurnRecord
@@ -164,12 +188,22 @@ export type QueueRecord =
   | number
 
 type Kind =
-  'group' | 'dead' | 'parked' | 'lane' | 'turn' | 'mark' | 'replay' | 'watermark' | 'bundle'
+  | 'group'
+  | 'dead'
+  | 'discards'
+  | 'parked'
+  | 'lane'
+  | 'turn'
+  | 'mark'
+  | 'replay'
+  | 'watermark'
+  | 'bundle'
 
 export const WATERMARK_KEY = 'w'
 const KINDS: Readonly<Record<string, Kind>> = {
   g: 'group',
   d: 'dead',
+  c: 'discards',
   p: 'parked',
   l: 'lane',
   t: 'turn',
@@ -180,6 +214,7 @@ const KINDS: Readonly<Record<string, Kind>> = {
 
 export const kindOf = (key: string): Kind => KINDS[key[0]!] ?? 'bundle'
 export const markKey = (group: number, position: number): string => `m${group} ${position}`
+export const discardsKey = (group: number, part: number): string => `c${group} ${part}`
 export const parkedKey = (number: number): string => `p${number}`
 export const laneKey = (number: number): string => `l${number}`
 /** For the keys of parked messages and lanes. */

@@ -16,6 +16,7 @@ export interface SharedUsage {
   bytes: number
   /** A part of `bytes`. */
   deadBytes: number
+  discardsBytes: number
   marks: number
   parked: number
 }

@@ -5,6 +5,7 @@ import type { Records } from '../../../machine/records/contract.ts'
 import { ChurnMap } from '../../../util/churn-map.ts'
 import { type GroupRecord, keyOf, type QueueRecord, type Row, type State } from './bundle.ts'
 import { DeadLetters, type SharedUsage } from './dead-letters.ts'
+import { Discards } from './discards.ts'
 import { keyingOf } from './keys.ts'
 import { MESSAGE_BYTES_WITHOUT_KEY } from './limits.ts'
 import { Marks } from './marks.ts'
@@ -31,6 +32,7 @@ export class Group {
   /** Of `messages`. Dead messages from before log format 2 are still among these. */
   readonly counts: Record<State, number> = { waiting: 0, held: 0, back: 0, later: 0, dead: 0 }
   readonly deadLetters: DeadLetters
+  readonly discards: Discards
   readonly marks: Marks
   readonly parked: Parked
   readonly turnRecords: TurnRecords
@@ -54,6 +56,7 @@ export class Group {
     this.#usage = usage
     this.marks = new Marks(records, number, usage)
     this.deadLetters = new DeadLetters(records, number, usage)
+    this.discards = new Discards(records, number, usage)
     this.turnRecords = { records, group: number, keys: new Set() }
     this.ready = new Ready(record, this.messages, this.turnRecords)
     this.parked = new Parked(records, number, usage, {

@@ -1,11 +1,13 @@
 // The consumer groups of the queue: their records, and what they share.
 
 import { type OldRules, oldRulesOf } from '../../../legacy/replay-rules.ts'
-import { placeAfter } from '../../../machine/formats/schedule-keys.ts'
+import { DISCARDS_LOG_FORMAT } from '../../../machine/formats/log-format.ts'
+import { placeAfter, SCHEDULE_START } from '../../../machine/formats/schedule-keys.ts'
 import { limitReached, type Records, Refusal } from '../../../machine/records/contract.ts'
 import {
   type BundleRecord,
   type DeadRecord,
+  type DiscardsRecord,
   deadPartIn,
   type GroupRecord,
   groupKey,
@@ -31,6 +33,7 @@ import { Replays } from './replays.ts'
 import { hasTooManyDead, parkingRoomOf, type Room, roomOf } from './room.ts'
 
 const END: Point = { frontier: Number.MAX_SAFE_INTEGER, cursor: [Number.MAX_SAFE_INTEGER, 0] }
+const START: Point = { frontier: 0, cursor: SCHEDULE_START }
 const NO_ROOM: Room = { count: 0, bytes: 0 }
 /** A step of a removal deletes so many records of parked messages. */
 const PARKED_RECORDS_REMOVED_MAX = 100
@@ -39,7 +42,7 @@ export class Groups {
   readonly records: Records<QueueRecord>
   readonly bundles: Bundles
   readonly replays: Replays
-  readonly usage: SharedUsage = { bytes: 0, deadBytes: 0, marks: 0, parked: 0 }
+  readonly usage: SharedUsage = { bytes: 0, deadBytes: 0, discardsBytes: 0, marks: 0, parked: 0 }
   readonly #byNumber = new Map<number, Group>()
   readonly #byName = new Map<string, Group>()
 
@@ -57,6 +60,10 @@ export class Groups {
     return oldRulesOf(this.records)
   }
 
+  get notesDiscards(): boolean {
+    return this.records.format >= DISCARDS_LOG_FORMAT
+  }
+
   named(topic: string, name: string): Group | undefined {
     return this.#byName.get(nameOf(topic, name))
   }
@@ -72,6 +79,7 @@ export class Groups {
     this.#byName.clear()
     this.usage.bytes = 0
     this.usage.deadBytes = 0
+    this.usage.discardsBytes = 0
     this.usage.marks = 0
     this.usage.parked = 0
     const all = Object.groupBy(this.records.entries(), ([key]) => kindOf(key))
@@ -83,6 +91,8 @@ export class Groups {
       this.bundles.load(ownerOf(record), Number(key), record as BundleRecord)
     for (const [key, record] of all.dead ?? [])
       ownerOf(record).deadLetters.load(deadPartIn(key)!, record as DeadRecord)
+    for (const [, record] of all.discards ?? [])
+      ownerOf(record).discards.load(record as DiscardsRecord)
     for (const [, record] of all.mark ?? []) ownerOf(record).marks.load(record as MarkRecord)
     for (const [key, record] of all.turn ?? []) ownerOf(record).turnRecords.keys.add(key)
     const lanes = Map.groupBy(all.lane ?? [], ([, record]) => ownerOf(record))
@@ -118,7 +128,17 @@ export class Groups {
       deferredBase,
       cursor: placeAfter(dueToMs),
     }
-    const record = { topic, group: name, ...DEFAULTS, ...settings, ...begins, ...counts, ...defers }
+    const notes = this.notesDiscards && { notedAfter: START }
+    const record = {
+      topic,
+      group: name,
+      ...DEFAULTS,
+      ...settings,
+      ...begins,
+      ...counts,
+      ...defers,
+      ...notes,
+    }
     const number = this.records.nextNumber()
     this.records.put(groupKey(number), record)
     this.settle(this.#remember(number, record))
@@ -143,6 +163,15 @@ export class Groups {
     this.records.put(groupKey(group.number), group.record)
   }
 
+  /** A replay undoes a discard. Older log formats note nothing here. */
+  setDiscarded(group: Group, positions: readonly number[], isDiscarded: boolean): void {
+    const { discards, record } = group
+    const growth = this.notesDiscards ? discards.set(positions, isDiscarded) : 0
+    if (growth === 0) return
+    const notesLostTo = Math.max(record.notesLostTo ?? 0, discards.trim())
+    this.change(group, { discarded: (record.discarded ?? 0) + growth, notesLostTo })
+  }
+
   remove(group: Group): void {
     const { topic, group: name } = group.record
     this.#byName.delete(nameOf(topic, name))
@@ -162,9 +191,10 @@ export class Groups {
     const some = state === undefined ? [] : group.in(state).slice(0, CHANGED_PER_ENTRY_MAX)
     this.bundles.remove(group, some)
     const hasDeadLetters = group.deadLetters.removeRecords(CHANGED_PER_ENTRY_MAX - some.length)
+    const hasDiscards = group.discards.removeRecords(CHANGED_PER_ENTRY_MAX - some.length)
     marks.removeUpTo(END, CHANGED_PER_ENTRY_MAX - some.length)
     this.settle(group)
-    if (group.messages.size > 0 || hasDeadLetters || marks.positions.size > 0) {
+    if (group.messages.size > 0 || hasDeadLetters || hasDiscards || marks.positions.size > 0) {
       this.records.put(groupKey(group.number), group.record, {
         clock: 'run',
         at: this.records.now.run + 1,

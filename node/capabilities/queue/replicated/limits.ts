@@ -25,6 +25,8 @@ export const GROUP_BYTES_MIN = 64 * KIB
 export const REASONS_BYTES_MAX = 16 * MIB
 /** Of all groups together. Beyond it, those with many dead messages get no new ones. */
 export const DEAD_BYTES_MAX = 32 * MIB
+/** Shared like QUEUE_BYTES_MAX. Beyond it, a group no longer knows how its oldest messages have ended. */
+export const DISCARDS_BYTES_MAX = 8 * MIB
 export const MESSAGE_BYTES_WITHOUT_KEY = 160
 const EMOJI_LENGTH = 2
 const KEY_LENGTH_MAX = NAME_CODE_POINTS_MAX * EMOJI_LENGTH

@@ -48,8 +48,8 @@ export class Marks {
     this.load(record)
   }
 
-  isDiscarded(position: number): boolean {
-    return this.#discarded.has(position)
+  get discarded(): ReadonlySet<number> {
+    return this.#discarded
   }
 
   /** Only the mark of a deferred event notes that. */

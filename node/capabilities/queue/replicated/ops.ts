@@ -1,7 +1,7 @@
 // The commands that the log stores for the queue, and their answers. New releases must still read
 // old commands, so never remove a field (see node/machine/README.md).
 
-import type { Rate, WorkOrder } from '../../../../client/contract/api/queue.ts'
+import type { DiscardableState, Rate, WorkOrder } from '../../../../client/contract/api/queue.ts'
 import type { SchedulePlace } from '../../../machine/formats/schedule-keys.ts'
 import type { Keying } from './keys.ts'
 
@@ -231,6 +231,8 @@ export interface Discard {
   readonly type: 'discard'
   readonly group: number
   readonly matches: readonly Match[]
+  /** Messages in other states stay as they are. */
+  readonly states?: readonly DiscardableState[]
 }
 
 export interface Replay extends Timed {

@@ -36,6 +36,7 @@ import {
   type Extended,
   type Nack,
   NOTHING_TAKEN,
+  type Point,
   type QueueAnswer,
   type QueueOp,
   type Returned,
@@ -80,6 +81,10 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
     return this.#records.format >= SPARED_JOBS_LOG_FORMAT
   }
 
+  get notesDiscards(): boolean {
+    return this.#groups.notesDiscards
+  }
+
   get dueToMs(): number {
     return (this.#records.get(WATERMARK_KEY) as number | undefined) ?? 0
   }
@@ -100,8 +105,13 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
   decide(op: QueueOp, events: RequestEvents): QueueAnswer | Refusal {
     if (op.type === 'setUp') return this.#groups.setUp(op)
     const group = 'group' in op ? this.groupAt(op.group) : undefined
+    const beginsToNote = group && this.notesDiscards && group.record.notedAfter === undefined
+    // Before the op moves the cursors.
+    const notedAfter = beginsToNote && unnotedOf(group)
     const answer = this.#decide(op, group, events)
-    if (group !== undefined && !(answer instanceof Refusal)) this.#groups.settle(group)
+    if (group === undefined || answer instanceof Refusal) return answer
+    if (notedAfter && !group.record.removed) this.#groups.change(group, { notedAfter })
+    this.#groups.settle(group)
     return answer
   }
 
@@ -154,7 +164,7 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
       case 'runNow':
         return runNow(this.#groups, group, op)
       case 'discard':
-        return discard(this.#groups, group, op)
+        return discard(this.#groups, group, op, this.dueToMs)
       case 'replay':
         return replay(this.#groups, group, op)
     }
@@ -291,6 +301,8 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
     const acked = [...ended.map(({ position }) => position), ...endedDead]
     const dead = ended.filter(({ state }) => state === 'dead').map(({ position }) => position)
     const discarded = [...dead, ...endedDead]
+    // With a token, a worker reports late that it has succeeded.
+    if (op.token === undefined) this.#groups.setDiscarded(group, discarded, true)
     return discarded.length === 0 ? { acked } : { acked, discarded }
   }
 
@@ -416,6 +428,12 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
 
 export function isExpiry(reason: string | undefined): boolean {
   return reason === LEASE_EXPIRED || reason === OLD_LEASE_EXPIRED
+}
+
+/** Up to this point, a group of an older log format may have discarded events without a note. */
+function unnotedOf({ frontier, cursor, marks }: Group): Point {
+  const last = marks.plainAfter(frontier).reduce((one, other) => Math.max(one, other), frontier)
+  return { frontier: last, cursor }
 }
 
 function messagesIn({ messages }: Pick<BundleRecord, 'messages'>, group: Group): Message[] {

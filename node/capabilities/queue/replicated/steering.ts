@@ -1,7 +1,8 @@
 // What an operator does to the messages of a group: run them now, discard them, or replay them.
 
+import type { MessageState } from '../../../../client/contract/api/queue-states.ts'
 import { limitReached, Refusal } from '../../../machine/records/contract.ts'
-import { keyOf, positionOf, type Row, rowOf, type Tag } from './bundle.ts'
+import { keyOf, positionOf, type Row, rowOf, SHOWN_STATES, type Tag } from './bundle.ts'
 import type { Group } from './group.ts'
 import type { Groups } from './groups.ts'
 import { CHANGED_PER_ENTRY_MAX, QUEUE_MARKS_MAX } from './limits.ts'
@@ -92,7 +93,13 @@ export function runNow(groups: Groups, group: Group, op: RunNow): number | Refus
   return rows.length
 }
 
-export function discard(groups: Groups, group: Group, { matches }: Discard): Ended | Refusal {
+export function discard(
+  groups: Groups,
+  group: Group,
+  op: Discard,
+  dueToMs: number,
+): Ended | Refusal {
+  const matches = expectedBy(op, group, dueToMs)
   const positions = matches.map(positionOf)
   const messages = positions.flatMap((position) => group.messages.get(position) ?? [])
   const held = messages.filter(({ state }) => state === 'held').map(({ position }) => position)
@@ -110,9 +117,37 @@ export function discard(groups: Groups, group: Group, { matches }: Discard): End
   group.parked.remove(parked)
   groups.bundles.remove(group, messages)
   group.deadLetters.remove(dead)
-  if (!groups.old.unmarkedDiscards)
+  if (!groups.old.unmarkedDiscards && !groups.notesDiscards)
     for (const [position] of ended) group.marks.setDiscarded(position, true)
+  groups.setDiscarded(group, ended.map(positionOf), true)
   return { acked: ended.map(positionOf) }
+}
+
+/** The matches that are in one of the states of a discard. */
+export function expectedBy(
+  { matches, states }: Discard,
+  group: Group,
+  dueToMs: number,
+): readonly Match[] {
+  if (states === undefined) return matches
+  return matches.filter((match) => {
+    const state = unfinishedStateOf(match, group, dueToMs)
+    return states.some((expected) => expected === state)
+  })
+}
+
+/** Null if the group has ended or skipped the event. */
+export function unfinishedStateOf(
+  match: Match,
+  group: Group,
+  dueToMs: number,
+): MessageState | null {
+  const [position, , runAtMs = 0] = match
+  const message = group.messages.get(position)
+  if (message !== undefined) return SHOWN_STATES[message.state]
+  if (group.deadLetters.get(position) !== undefined) return 'dead'
+  if (isAhead(match, group)) return runAtMs > dueToMs ? 'scheduled' : 'waiting'
+  return group.parked.has(position) ? 'waiting' : null
 }
 
 export function replay(groups: Groups, group: Group, op: Replay): number | Refusal {
@@ -130,6 +165,7 @@ export function replay(groups: Groups, group: Group, op: Replay): number | Refus
   groups.replays.add(group.number, replay.name, fresh.map(positionOf))
   if (!groups.old.unmarkedDiscards)
     for (const [position] of fresh) group.marks.setDiscarded(position, false)
+  groups.setDiscarded(group, fresh.map(positionOf), false)
   const tag = { replay, ...timeTag(groups, op) }
   const rows = fresh.map(([position, key]) =>
     rowOf(position, 0, key ?? undefined, false, { turn: groups.turnAfter(group), ...tag }),

@@ -3,7 +3,7 @@
 // Each node reads ahead by itself, so an op may begin behind the cursors, or after events that are missing.
 
 import { comparePlaces, laterPlace } from '../../../machine/formats/schedule-keys.ts'
-import { type Row, rowOf } from './bundle.ts'
+import { positionOf, type Row, rowOf } from './bundle.ts'
 import type { Group } from './group.ts'
 import type { Groups } from './groups.ts'
 import { keyingOf } from './keys.ts'
@@ -50,6 +50,9 @@ export function stock(groups: Groups, group: Group, op: Stock): void {
   })
   groups.addWaiting(group, rows)
   group.parked.add(parked)
+  // A mark from an older log format is the only note of its discard.
+  const cancelled = taken.map(positionOf).filter((at) => group.marks.discarded.has(at))
+  groups.setDiscarded(group, cancelled, true)
   group.marks.removeUpTo(group, taken.length + CHANGED_PER_ENTRY_MAX)
 }
 

@@ -33,9 +33,10 @@ import { positionFor, recordedStart, shownStart } from './start.ts'
 
 export function groupRoutes(api: QueueApi) {
   const { service } = api
-  const figures = async (group: Group) => {
+  const figures = async (group: Group, caller: Caller) => {
     await api.sweep.catchUp(group)
-    return { ...settingsOf(group), ...(await api.figures.of(group)) }
+    const rights = caller.may('work', group.record.topic) ? {} : { read_only: true as const }
+    return { ...settingsOf(group), ...(await api.figures.of(group)), ...rights }
   }
   return new Hono<Env>()
     .put(
@@ -113,7 +114,9 @@ export function groupRoutes(api: QueueApi) {
         if (name !== undefined && found.length === 0) throw notFound(name)
         found.sort((one, other) => one.number - other.number)
         if (limit) found.sort((one, other) => other.deadCount - one.deadCount)
-        const groups = await Promise.all(found.slice(0, limit).map(figures))
+        const groups = await Promise.all(
+          found.slice(0, limit).map((group) => figures(group, c.get('caller'))),
+        )
         return c.json<GroupsAnswer>(limit ? { groups, total: found.length } : { groups })
       },
     )

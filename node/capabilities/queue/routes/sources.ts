@@ -4,7 +4,7 @@
 import type { SourcesAnswer } from '../../../../client/contract/api/queue-states.ts'
 import { readEach, sourceOf } from '../local/due-events.ts'
 import type { QueueApi } from '../local/queue-service.ts'
-import { SHOWN_STATES } from '../local/statuses.ts'
+import { SHOWN_STATES } from '../replicated/bundle.ts'
 import type { Group } from '../replicated/group.ts'
 import { keyingOf, tenantOf } from '../replicated/keys.ts'
 import { candidatesOf } from './state-list.ts'

@@ -2,6 +2,7 @@
 // those that are. A page ends at a place of the schedule, whose time is 0 while the list goes by position.
 
 import type { MessageState } from '../../../../client/contract/api/queue-states.ts'
+import { firstLineOf, Masker } from '../../../../client/contract/query/patterns.mjs'
 import { Scope } from '../../../machine/erasures/scope.ts'
 import {
   laterPlace,
@@ -12,8 +13,8 @@ import type { RenderEvent } from '../../../machine/queries/types.ts'
 import { parseTopicPattern } from '../../../util/topic-pattern.ts'
 import { deadAfter } from '../local/dead-list.ts'
 import type { QueueApi } from '../local/queue-service.ts'
-import { rememberingPatterns } from '../local/reasons.ts'
-import { SHOWN_STATES, startOf } from '../local/statuses.ts'
+import { startOf } from '../local/statuses.ts'
+import { SHOWN_STATES } from '../replicated/bundle.ts'
 import type { Group } from '../replicated/group.ts'
 import { mayHaveSource } from '../replicated/keys.ts'
 import { PARKED } from '../replicated/message.ts'
@@ -28,6 +29,7 @@ export interface Listing {
   readonly reason?: string | undefined
   /** Leaves out the parked messages that cannot have it. */
   readonly source?: string | undefined
+  readonly discarded?: boolean | undefined
   readonly after: SchedulePlace
   readonly limit: number
   readonly dueSinceMs?: number | undefined
@@ -55,14 +57,12 @@ export async function candidatesOf(api: QueueApi, listing: Listing): Promise<Can
       return dead(api, listing)
     case 'skipped':
       return stored(api, listing, 0, start ?? 0)
-    case 'unknown':
-      return stored(
-        api,
-        listing,
-        0,
-        start === null ? (group.record.startedBy ?? group.frontier) : 0,
-      )
+    case 'unknown': {
+      const { startedBy = group.frontier, notesLostTo = 0 } = group.record
+      return stored(api, listing, start ?? 0, Math.max(start ?? startedBy, notesLostTo))
+    }
     case 'done': {
+      if (listing.discarded) return discarded(listing)
       const last = group.marks.positions
         .keys()
         .reduce((one, other) => Math.max(one, other), group.frontier)
@@ -84,8 +84,18 @@ function recorded({ group, state, after }: Listing): number[] {
     .sort((one, other) => one - other)
 }
 
+function discarded(listing: Listing): Candidates {
+  const { group, after, limit } = listing
+  const noted = group.discards.after(after[1]).take(limit + 1)
+  const marked = [...group.marks.discarded].filter((position) => position > after[1])
+  return pageOf(
+    [...new Set([...noted, ...marked])].sort((one, other) => one - other),
+    listing,
+  )
+}
+
 function dead({ service }: QueueApi, listing: Listing): Candidates {
-  const patternOf = rememberingPatterns()
+  const masker = new Masker()
   const positions: number[] = []
   let scanned = 0
   for (const { position, reason } of deadAfter(
@@ -93,7 +103,7 @@ function dead({ service }: QueueApi, listing: Listing): Candidates {
     listing.group,
     service.machine.bundles,
   )) {
-    if (listing.reason === undefined || listing.reason === patternOf(reason))
+    if (listing.reason === undefined || listing.reason === masker.patternOf(firstLineOf(reason)))
       positions.push(position)
     if (positions.length > listing.limit) break
     if (++scanned === STATE_SCAN_MAX) return { positions, next: [0, position] }

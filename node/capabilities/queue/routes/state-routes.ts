@@ -2,9 +2,10 @@
 
 import { Hono } from 'hono'
 import { PAGE_LIMIT_DEFAULT } from '../../../../client/contract/api/limits.ts'
-import { GROUP_DEFAULT } from '../../../../client/contract/api/queue.ts'
+import { GROUP_DEFAULT, TAKE_MAX } from '../../../../client/contract/api/queue.ts'
 import {
   type MessageState,
+  type MessageStatus,
   type MessagesAnswer,
   type MessagesQuery,
   messagesAnswerSchema,
@@ -22,10 +23,10 @@ import type { Env } from '../../../front/http/env.ts'
 import { badParameter } from '../../../front/http/query.ts'
 import { query, route } from '../../../front/http/route.ts'
 import { parseTopicPattern } from '../../../util/topic-pattern.ts'
-import { readEach, sourceOf } from '../local/due-events.ts'
+import { matchOf, readEach, sourceOf } from '../local/due-events.ts'
 import type { QueueApi } from '../local/queue-service.ts'
 import { reasonsOf } from '../local/reasons.ts'
-import { previewOf, statusOf, subjectOf } from '../local/statuses.ts'
+import { previewOf, progressOf, statusOf, subjectOf } from '../local/statuses.ts'
 import type { Group } from '../replicated/group.ts'
 import { eventsNamed } from './named-events.ts'
 import { sourcesOf } from './sources.ts'
@@ -66,8 +67,8 @@ const SOURCES = route('token', {
   problems: PROBLEMS,
 })
 
-/** A list of one source reads so many pages before it responds with an empty one. */
-const EMPTY_PAGES_MAX = 20
+/** A filtered list reads so many pages of candidates before it responds with a short page. */
+const FILTERED_PAGES_MAX = 20
 
 export function stateRoutes(api: QueueApi): Hono<Env> {
   return new Hono<Env>()
@@ -86,8 +87,10 @@ export function stateRoutes(api: QueueApi): Hono<Env> {
         const answer = await (asked.state === undefined
           ? ofEvents(api, asked, caller)
           : inState(api, asked, asked.state))
-        for (const message of answer.messages)
+        for (const message of answer.messages) {
           if (!caller.has('observe') && !caller.may('work', message.topic)) delete message.reason
+          if (!caller.may('work', message.group_topic)) message.read_only = true
+        }
         return c.json(answer)
       },
     )
@@ -124,8 +127,9 @@ function refuseUnclear(asked: MessagesQuery): void {
     throw badParameter('reason', 'needs state=dead')
   for (const name of ['after', 'limit', 'source'] as const)
     if (first !== 'state' && asked[name] !== undefined) throw badParameter(name, 'needs state')
-  if (asked.due_since !== undefined && asked.state !== 'done')
-    throw badParameter('due_since', 'needs state=done')
+  for (const name of ['due_since', 'discarded'] as const)
+    if (asked[name] !== undefined && asked.state !== 'done')
+      throw badParameter(name, 'needs state=done')
   const isByTime = asked.state === 'scheduled' || asked.due_since !== undefined
   const fitsState = asked.state === 'waiting' || asked.after?.includes('-') === isByTime
   if (asked.after !== undefined && !fitsState)
@@ -164,11 +168,12 @@ async function inState(
     state,
     reason,
     source: asked.source,
+    discarded: asked.discarded,
     limit,
     after: [ms, position],
     dueSinceMs: asked.due_since === undefined ? undefined : instantOfText(asked.due_since),
   } as const
-  const { positions, next } = await candidatesOfSource(api, listing)
+  const { positions, next } = await filtered(api, asked, listing)
   const events = await readEach(
     api.backend.events,
     positions,
@@ -184,23 +189,48 @@ async function inState(
         ? { ...status, due_at: new Date(event.match[2]!).toISOString() }
         : status
     })
-    .filter((message) => message.state === state)
+    .filter((message) => isListed(message, listing))
   return { messages, next: next && (next[0] === 0 ? String(next[1]) : next.join('-')) }
 }
 
-async function candidatesOfSource(
+function isListed(
+  { state, discarded }: Pick<MessageStatus, 'state' | 'discarded'>,
+  listing: Listing,
+): boolean {
+  return state === listing.state && listing.discarded !== !discarded
+}
+
+/** A filter may leave few of the candidates, so this reads on until the page is full. */
+async function filtered(
   api: QueueApi,
+  asked: MessagesQuery,
   listing: Listing,
 ): ReturnType<typeof candidatesOf> {
-  const { source } = listing
-  if (source === undefined) return candidatesOf(api, listing)
-  for (let { after } = listing, pages = 1; ; pages += 1) {
-    const { positions, next } = await candidatesOf(api, { ...listing, after })
-    const sources = await readEach(api.backend.events, positions, sourceOf)
-    const own = positions.filter((position) => sources.get(position) === source)
-    if (own.length > 0 || next === null || pages === EMPTY_PAGES_MAX)
-      return { positions: own, next }
+  const { source, discarded } = listing
+  if (source === undefined && discarded === undefined) return candidatesOf(api, listing)
+  const found: number[] = []
+  for (let { after, limit } = listing, pages = 1; ;) {
+    const { positions, next } = await candidatesOf(api, { ...listing, after, limit })
+    const matches = await readEach(api.backend.events, positions, (event, position) =>
+      source === undefined || source === sourceOf(event) ? matchOf(event, position, 'none') : null,
+    )
+    const group = groupOf(api, asked)
+    const own = positions.filter((position) => {
+      const match = matches.get(position)
+      return match && isListed(progressOf(match, group, api), listing)
+    })
+    const room = listing.limit - found.length
+    if (own.length > room) {
+      // Only a page that ends at the last fitting message has the right `next`.
+      limit = Math.min(limit - 1, positions.indexOf(own[room]!))
+      continue
+    }
+    found.push(...own)
+    if (own.length === room || next === null || pages === FILTERED_PAGES_MAX)
+      return { positions: found, next }
     after = next
+    limit = TAKE_MAX
+    pages += 1
   }
 }
 

@@ -33,7 +33,7 @@ const DISCARD = route('work', {
   id: 'discardMessages',
   isFenced: true,
   summary: 'Cancel scheduled, waiting, retrying or dead messages',
-  description: 'They then count as done in this group. The events and their ids stay.',
+  description: 'They are then done in this group, with `discarded`. The events and their ids stay.',
   answer: discardAnswerSchema,
   problems: [...PROBLEMS, 'group_not_found', 'event_not_found'],
 })
@@ -69,9 +69,10 @@ export function steeringRoutes(api: QueueApi): Hono<Env> {
         const asked = c.req.valid('json')
         const group = await steered(api, c, asked)
         const positions = await positionsIn(api, asked)
+        const states = asked.state && [asked.state].flat()
         const facts = { topic: asked.topic, group: asked.group, positions }
         const discarded = await new Audit(api, c.get('caller'), 'discard', facts).run(
-          () => steering(c).discard(group, positions),
+          () => steering(c).discard(group, positions, states),
           (ended) => ({ positions: ended }),
         )
         return c.json({ status: 'ok', discarded })

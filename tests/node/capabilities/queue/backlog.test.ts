@@ -85,7 +85,7 @@ test.for([
   expect(figures).not.toHaveProperty('stalled')
 })
 
-test('a cancelled job says so until its time', async () => {
+test('a cancelled job says so, and one that has run early does not', async () => {
   await jobs.publish({ cancelled: { delay_sec: 60 }, early: { delay_sec: 60 } })
   await jobs.send('discard', { id: 'cancelled' })
   await jobs.send('redrive', { state: 'scheduled' })

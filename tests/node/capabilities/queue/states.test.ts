@@ -114,6 +114,15 @@ test('dead messages are counted and listed by the patterns of their reasons, unt
   expect((await get({ id: 'a' })).body.code).toBe('event_forgotten')
 })
 
+test('another status or exit code is another reason', async () => {
+  const reasons = ['HTTP 503', 'HTTP 404', 'exit code 1', 'the command ended with code 137: killed']
+  await jobs.publish({ a: {}, b: {}, c: {}, d: {} })
+  for (const reason of reasons) await jobs.fail({ mode: 'dead', reason })
+
+  expect((await get({}, 'reasons')).body.reasons.map(({ pattern }) => pattern)).toEqual(reasons)
+  expect(await listed({ state: 'dead', reason: 'HTTP 404', limit: 9 })).toEqual(['b'])
+})
+
 test.each([
   [{ read: ['jobs'] }, { groups: 1, state: 'dead', reasons: 403 }],
   [
@@ -166,6 +175,7 @@ test.each([
   ['state', { state: 'failed' }],
   ['limit', { id: 'a', limit: 1 }],
   ['reason', { state: 'held', reason: 'x' }],
+  ['discarded', { state: 'dead', discarded: true }],
   ['after', { state: 'scheduled', after: 1 }],
 ])('the error names %s for %j', async (field, query) => {
   await jobs.publish({ a: {} })

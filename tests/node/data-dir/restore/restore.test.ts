@@ -91,6 +91,8 @@ test('scheduled jobs come at their time, except those that were done, discarded 
   const jobs = jobsOf(await started(options))
 
   expect(await jobs.figures()).toMatchObject({ scheduled: 1, waiting: 0, forgotten: 1, done: 2 })
+  const ended = await jobs.node.request('/queue/messages?topic=jobs&state=done&discarded=true')
+  expect(ended.body.messages).toMatchObject([{ id: 'discarded', discarded: true }])
   expect(await jobs.work()).toEqual([])
   await jobs.fallDue(120)
   expect(await jobs.work()).toEqual(['kept'])

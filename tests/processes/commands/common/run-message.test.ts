@@ -45,7 +45,7 @@ test('a failure stops them, and a success leaves them alone', async () => {
   const { signal } = new AbortController()
 
   await runMessage(good.command, 'text', signal)
-  await expect(runMessage(bad.command, '', signal)).rejects.toThrow('ended with 3')
+  await expect(runMessage(bad.command, '', signal)).rejects.toThrow('ended with code 3')
 
   const runs = await bad.background()
   await vi.waitUntil(() => !runs(), PATIENTLY)

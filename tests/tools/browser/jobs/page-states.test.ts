@@ -25,12 +25,23 @@ async function call(node: TestNode, method: string, route: string, content = {})
 async function nodeWith(ids: string[], fields = {}) {
   const node = await startNode()
   await call(node, 'PUT', 'groups', { max_deliveries: 1 })
-  await node.publish(ids.map((event_id) => ({ topic: 'jobs', event_id, ...fields })))
+  const events = ids.map((event_id) => ({ topic: 'jobs', event_id, ...fields }))
+  while (events.length > 0) await node.publish(events.splice(0, 1_000))
   return node
 }
 
+async function kill(node: TestNode, max: number, reason: string) {
+  await call(node, 'POST', 'nack', {
+    token: (await call(node, 'POST', 'consume', { max })).token,
+    reason,
+  })
+}
+
+const numbered = (length: number) => Array.from({ length }, (_, at) => `job${at}`)
+const figuresOf = async (node: TestNode) => (await node.request('/queue/groups')).body.groups[0]
+
 async function show(node: TestNode, query: string, extraHTTPHeaders = {}) {
-  const { page } = await openTab(browser, { bypassCSP: true, extraHTTPHeaders })
+  const { page, complaints } = await openTab(browser, { bypassCSP: true, extraHTTPHeaders })
   onTestFinished(() => page.context().close())
   await page.route('**/*', async (route) => {
     const request = route.request()
@@ -45,6 +56,7 @@ async function show(node: TestNode, query: string, extraHTTPHeaders = {}) {
   await page.goto(`http://n1/jobs${query}`)
   return {
     page,
+    complaints,
     sees: (text: string | RegExp) =>
       page.getByText(text).filter({ visible: true }).first().waitFor(),
     button: (name: string) => page.getByRole('button', { name, exact: true }),
@@ -147,15 +159,201 @@ test('the link Logs finds the lines of a job in the topics that the client may r
   expect(await page.locator('body').innerText()).not.toMatch(/audit|may not/)
 })
 
-test('a cancelled job does not look as if it had run', async () => {
-  const { page, sees, button } = await show(await nodeWith(['a'], { delay_sec: 600 }), '?id=a')
+test.each([{}, { delay_sec: 600 }])(
+  'a discarded job with %j does not look as if it had run',
+  async (time) => {
+    const node = await nodeWith(['a'], time)
+    const { page, sees, button } = await show(node, '?id=a')
 
-  await button('Discard').press('Enter')
-  await page.locator('#yes:visible').press('Enter')
+    await button('Discard').press('Enter')
+    await page.locator('#yes:visible').press('Enter')
 
-  await sees('discarded before its time')
-  expect(await page.locator('#messages .actions a').allTextContents()).toEqual(['Event', 'Logs'])
-  expect(await page.locator(':focus').allTextContents()).toEqual(['default'])
+    await sees(/^discarded$/)
+    expect(await page.locator('#messages .actions a').allTextContents()).toEqual(['Event', 'Logs'])
+    expect(await page.locator(':focus').allTextContents()).toEqual(['default'])
+    node.clock.advance(700_000)
+    await node.publish([{ topic: 'jobs', event_id: 'b' }])
+    await call(node, 'POST', 'consume')
+    await page.getByRole('link', { name: 'default' }).click()
+    await sees('Messages that are discarded')
+    expect(await page.locator('#messages .badge').allTextContents()).toEqual(['discarded'])
+    const counts = page.locator('[data-label="done"], [data-label="discarded"]')
+    expect(await counts.allTextContents()).toEqual(['0', '1'])
+  },
+)
+
+test('a job that ended before the upgrade is not called a success', async () => {
+  const node = await startNode()
+  await node.publish([{ topic: 'jobs', event_id: 'a' }])
+  await call(node, 'POST', 'ack', { token: (await call(node, 'POST', 'consume')).token })
+  await reachNewestFormat(node)
+
+  const { page, sees } = await show(node, '?id=a')
+
+  await sees('done or discarded')
+  expect(await page.locator('#messages [data-tone="good"]').count()).toBe(0)
+})
+
+test('a discard of dead messages leaves those alone that somebody has redriven meanwhile', async () => {
+  const node = await nodeWith([...'abcdefg'])
+  await kill(node, 7, 'no such customer')
+  const { page, sees, button } = await show(node, '?topic=jobs&state=dead')
+  await button('Discard 7').first().click()
+  await sees('Discard 7 dead messages')
+
+  await call(node, 'POST', 'redrive')
+  await page.locator('#yes').click()
+
+  await sees('Discarded 0 of 7 messages. The others are no longer dead.')
+  expect(await figuresOf(node)).toMatchObject({ waiting: 7 })
+})
+
+test('a discard of a job that a worker has just taken says that it is running', async () => {
+  const node = await nodeWith(['a'])
+  const { page, sees, button } = await show(node, '?id=a')
+  await button('Discard').click()
+
+  await call(node, 'POST', 'consume')
+  await page.locator('#yes').click()
+
+  await sees('Discarded 0 of 1 message. It is running.')
+})
+
+test('the page warns before it is left during a bulk action, and not after it', async () => {
+  const node = await nodeWith(numbered(1_010))
+  const { page, sees, button, complaints } = await show(node, '?topic=jobs')
+  const second = Promise.withResolvers<void>()
+  let parts = 0
+  await page.route('**/queue/discard', async (route) => {
+    if (++parts === 2) await second.promise
+    await route.fallback()
+  })
+  await button('Discard 1,010').click()
+  await page.locator('#yes').click()
+  await sees('Discarding … 1,000 of 1,010 messages so far. Keep this page open.')
+
+  const warning = page.waitForEvent('dialog')
+  await page.getByRole('link', { name: 'Events' }).click({ noWaitAfter: true })
+  expect((await warning).type()).toBe('beforeunload')
+  second.resolve()
+
+  await sees('Discarded 1,010 of 1,010 messages.')
+  await page.reload()
+  expect(complaints).toHaveLength(1)
+})
+
+test.each([
+  ['goes on', 200, 'Discarded at least 10 of 1,010 messages. A response was lost.', 0],
+  ['is refused', 403, 'Discarded at least 0 of 1,010 messages. This node answered', 10],
+])(
+  'after a lost response, the count of a discard that %s is a lower bound',
+  async (_, status, text, waiting) => {
+    const node = await nodeWith(numbered(1_010))
+    const { page, sees, button } = await show(node, '?topic=jobs')
+    let parts = 0
+    await page.route('**/queue/discard', async (route) => {
+      if (++parts > 1) return status === 200 ? route.fallback() : route.fulfill({ status })
+      await call(node, 'POST', 'discard', route.request().postDataJSON())
+      await route.abort()
+    })
+
+    await button('Discard 1,010').click()
+    await page.locator('#yes').click()
+
+    await sees(text)
+    expect(await figuresOf(node)).toMatchObject({ waiting })
+  },
+)
+
+test('jobs that died with different status codes have different reasons', async () => {
+  const node = await nodeWith(numbered(15))
+  await kill(node, 9, 'HTTP 503')
+  await kill(node, 6, 'HTTP 404')
+  const { page, sees, button } = await show(node, '?topic=jobs')
+
+  await button('Retry 6').click()
+  await sees('Their reason is “HTTP 404”.')
+  await page.locator('#yes').click()
+
+  await expect.poll(() => page.locator('#reasons a').allTextContents()).toEqual(['HTTP 503'])
+})
+
+test('any source is found by a search or from a row, and its pages are full', async () => {
+  const node = await nodeWith(['first'], { source: 'rare' })
+  await node.publish([
+    ...numbered(600).map((event_id, at) => ({ topic: 'jobs', event_id, source: `s${at % 10}` })),
+    { topic: 'jobs', event_id: 'tomorrow', source: 'patient', delay_sec: 86_400 },
+  ])
+  const { page, sees, button } = await show(node, '?topic=jobs')
+  const listed = () => expect.poll(() => page.locator('#messages a > bdi').allTextContents())
+
+  await page.getByRole('link', { name: 'from s9' }).first().click()
+  await sees('Messages that are waiting, from s9')
+  await listed().toEqual(numbered(500).filter((id) => id.endsWith('9')))
+
+  await page.getByLabel('The source of the jobs').fill('patient')
+  await button('List').click()
+  await sees('Messages that are scheduled, from patient')
+  await listed().toEqual(['tomorrow'])
+  await page.locator('#sources li', { hasText: 'patient' }).getByText('Discard all').click()
+  await button('Discard 1').click()
+  await sees('Discarded 1 of 1 message.')
+})
+
+test('a banner is painted over the rows, and a removed group loses its rows and buttons', async () => {
+  const node = await nodeWith(numbered(50))
+  const { page, sees, refresh } = await show(node, '?topic=jobs')
+  await sees('job49')
+  await page.route('**/queue/groups?*', (route) => route.abort())
+  await refresh()
+  await sees('This node does not answer')
+
+  const topmost = await page.evaluate(() => {
+    scrollTo(0, 1_000)
+    const { x, y, width, height } = document.querySelector('#trouble').getBoundingClientRect()
+    return document.elementFromPoint(x + width / 2, y + height / 2).id
+  })
+  expect(topmost).toBe('trouble')
+
+  await node.request('/queue/groups?topic=jobs', { method: 'DELETE' })
+  await page.unroute('**/queue/groups?*')
+  await refresh()
+  await sees('the group default does not exist')
+  expect(await page.getByRole('button').allTextContents()).toEqual(['Find'])
+})
+
+test('a search for an id finds the CloudEvents of all sources', async () => {
+  const node = await nodeWith(['other'])
+  for (const source of ['/shop', '/bank']) {
+    const body = JSON.stringify({ specversion: '1.0', id: 'c-1', source, type: 'jobs' })
+    const headers = { 'content-type': 'application/cloudevents+json' }
+    await node.request('/publish', { method: 'POST', headers, body })
+  }
+
+  const { page, sees } = await show(node, '?id=c-1')
+
+  await sees('from /shop')
+  expect(await page.locator('#messages .badge').allTextContents()).toEqual(['waiting', 'waiting'])
+  await (await show(node, '?id=c-2')).sees(/^No event that you may read has this id\.$/)
+})
+
+test('a token that may only read is offered no change', async () => {
+  const node = await nodeWith([...'abcd'], { source: 'shop' })
+  await kill(node, 2, 'no such customer')
+  const clients = [
+    { name: 'ayu', tokens: [{ sha256: hashToken('t') }], read: ['jobs'], may: ['observe'] },
+  ]
+  node.api.access.replace(readClients(JSON.stringify({ clients })))
+
+  for (const [query, last, buttons] of [
+    ['?topic=jobs', 'Why they died', ['Find', 'List']],
+    ['?id=a', 'no such customer', ['Find']],
+  ]) {
+    const { page, sees } = await show(node, query, { authorization: 'Bearer t' })
+
+    await sees(last)
+    expect(await page.getByRole('button').allTextContents()).toEqual(buttons)
+  }
 })
 
 test('a group over many topics says when it was counted', async () => {

@@ -202,6 +202,37 @@ test('a button for many leaves out the messages that a worker takes while it ask
   expect(await sekali.queue.groups({ topic: 'jobs' })).toMatchObject([{ waiting: 0 }])
 })
 
+test(
+  'a bulk discard goes on through a failover, and ends all of its messages',
+  LONG,
+  async ({ cluster }) => {
+    const leader = await cluster.waitForAll()
+    const watched = cluster.ids.find((id) => id !== leader)
+    const sekali = cluster.client()
+    await sekali.queue.group('jobs').setUp()
+    for (const source of ['big', 'big', 'small', 'big'])
+      await sekali.publish(Array.from({ length: 1_000 }, () => ({ topic: 'jobs', source })))
+    const { page } = await openTab(browser)
+    let parts = 0
+    await page.route('**/queue/discard', async (route) => {
+      if (++parts !== 2) return route.continue()
+      // The leader dies with this part, and the page never learns what has become of it.
+      await Promise.all([route.fetch(), cluster.kill(leader)])
+      await route.abort()
+    })
+    await page.goto(`${cluster.url(watched)}/jobs?topic=jobs&state=waiting&source=big`)
+
+    await page.locator('#bulk').getByText('Discard all').click()
+    await press(page.getByRole('dialog'), 'Discard 3,000')
+
+    await sees(page, /Discarded (at least 2,000|3,000) of 3,000 messages\./)
+    expect(await sekali.queue.groups({ topic: 'jobs' })).toMatchObject([
+      { waiting: 1_000, discarded: 3_000 },
+    ])
+    await page.locator('[data-label="discarded"]').getByText('3,000').waitFor()
+  },
+)
+
 test('neither another website nor a reader can press a button, and the page names its shard', async ({
   newCluster,
   directory,
@@ -250,6 +281,5 @@ test('neither another website nor a reader can press a button, and the page name
   await follow(page, 'Jobs')
   await follow(page, 'default')
   await sees(page, 'you need the right work or observe')
-  await press(page, 'Retry')
-  await sees(page, 'ayu may not do this')
+  expect(await page.getByRole('button').allTextContents()).toEqual(['Find', 'List'])
 })

@@ -46,13 +46,26 @@ test('a source is discarded without its held and dead jobs, and without other so
   expect(await idsOf(orders, 'waiting')).toEqual(['other'])
 })
 
+test('a discard leaves the jobs alone that are not in its state, and is listed', async () => {
+  const { orders, publish } = await openJobs()
+  await orders.setUp()
+  await publish('ab')
+
+  expect(await orders.discard({ id: 'a', state: 'dead' })).toEqual({ count: 0 })
+  expect(await orders.discard({ id: 'b', state: ['dead', 'waiting'] })).toEqual({ count: 1 })
+
+  const { messages } = await orders.page('done', { discarded: true })
+  expect(messages).toMatchObject([{ id: 'b', discarded: true }])
+  expect((await orders.page('done', { discarded: false })).messages).toEqual([])
+})
+
 test.each([
   { source: undefined },
   { source: null, state: 'waiting' },
   { source: 7 },
   { source: 'big', id: 'a' },
   { source: 'big', state: 'held' },
-  { id: 'a', state: 'dead' },
+  { id: 'a', state: [] },
 ])('a discard of %o is refused', async (which) => {
   const { orders, publish } = await openJobs()
   await orders.setUp()
@@ -76,14 +89,14 @@ test('a discard gets ahead of busy workers, and its deadline is that of one requ
       body: JSON.stringify({ topic: 'orders', max: 5, visibility_timeout_sec: 3_600 }),
     })
     taken += body.messages.length
-    world.clock.advance(100)
+    world.clock.advance(200)
     return pass()
   }
 
   const { count } = await orders.discard({ source: 'big', deadlineMs: 500 })
 
-  expect(taken).toBeGreaterThan(25)
-  expect(taken).toBeLessThan(250)
+  // One request for each thousand, because a held job does not make the node refuse the others.
+  expect(taken).toBe(15)
   expect(count).toBe(2_500 - taken)
   expect(await orders.info()).toMatchObject([{ waiting: 0, held: taken }])
 })

@@ -1,7 +1,9 @@
 // Discards, early runs and replays at their limits.
 
 import { beforeEach, expect, test } from 'vitest'
+import { DISCARDS_PER_RECORD } from '../../../../../../node/capabilities/queue/replicated/discards.ts'
 import {
+  DISCARDS_BYTES_MAX,
   QUEUE_MARKS_MAX,
   REPLAYED_POSITIONS_MAX,
   UNFINISHED_PER_GROUP_MAX,
@@ -61,6 +63,30 @@ test('in a full group, an early run takes what fits, and a replay all or nothing
 
   expect(steer('runNow', [3, 4])).toBe(1)
   expect(replay('fix', [1, 2])).toBe(2)
+})
+
+test('at their limit, a group gives up the notes of its oldest discards, and no others', () => {
+  const group = trial.setUp({ group: 'small' })
+  steer('discard', [1], { group })
+  // Each note is a run of its own, which takes eight bytes.
+  const positions = range((0.6 * DISCARDS_BYTES_MAX) / 8).map((number) => 2 * number)
+  for (let at = 0; at < positions.length; at += 1_000) {
+    const some = positions.slice(at, at + 1_000)
+    trial.stock(some)
+    trial.ask({ type: 'discard', group: trial.number, matches: some.map((position) => [position]) })
+  }
+
+  const { discarded, notesLostTo } = trial.group.record
+  const kept = [...trial.group.discards.after(0)]
+  expect([discarded, kept[0], kept.at(-1)]).toEqual([
+    positions.length,
+    notesLostTo + 2,
+    positions.at(-1),
+  ])
+  expect(kept).toHaveLength(positions.length - notesLostTo / 2)
+  expect(8 * kept.length).toBeLessThan(DISCARDS_BYTES_MAX / 2)
+  expect(8 * (kept.length + 2 * DISCARDS_PER_RECORD)).toBeGreaterThan(DISCARDS_BYTES_MAX / 2)
+  expect(trial.machine.groupAt(group).discards.has(1)).toBe(true)
 })
 
 test('beyond their limit, the oldest replays are no longer recognised', () => {
