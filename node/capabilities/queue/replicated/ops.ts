@@ -231,7 +231,7 @@ export interface Discard {
   readonly type: 'discard'
   readonly group: number
   readonly matches: readonly Match[]
-  /** Messages in other states stay as they are. */
+  /** Messages in other states stay as they are. It is proposed only from log format 11 on. */
   readonly states?: readonly DiscardableState[]
 }
 

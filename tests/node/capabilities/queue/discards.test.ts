@@ -2,7 +2,7 @@
 
 import { beforeEach, expect, test } from 'vitest'
 import { QueueMachine } from '../../../../node/capabilities/queue/replicated/queue-machine.ts'
-import { reachNewestFormat, startNode } from '../../harness.ts'
+import { startNode, startNodes } from '../../harness.ts'
 import { jobsOf, oneInEachState, startJobs } from './jobs.ts'
 
 let jobs: ReturnType<typeof jobsOf>
@@ -102,8 +102,7 @@ test.each(['held', 'done', [], ['dead', 'lost']].map((state) => [state]))(
 )
 
 test('before the upgrade is complete, a discard still leaves other states alone', async () => {
-  jobs = jobsOf(await startNode({ newestFormat: 10 }))
-  await jobs.until(() => jobs.node.backend.process().log_format === 10)
+  jobs = jobsOf(await startNode({ logFormatMax: 10 }))
   await oneInEachState(jobs)
 
   for (const [state, discarded] of EXPECTED.slice(0, 4))
@@ -114,10 +113,14 @@ test('before the upgrade is complete, a discard still leaves other states alone'
 })
 
 test('only the jobs from before the upgrade may have been discarded without a note', async () => {
-  jobs = jobsOf(await startNode())
+  const [node] = await startNodes(3, { isLeaderless: true })
+  node.sequencer.otherFormats.set('n3', 10)
+  node.sequencer.heal()
+  jobs = jobsOf(node)
   await jobs.publish({ old: {} })
   await jobs.work()
-  await reachNewestFormat(jobs.node)
+  node.sequencer.otherFormats.delete('n3')
+  await jobs.until(() => node.backend.process().log_format > 10, 1_000)
 
   await jobs.publish({ new: {} })
   await jobs.work()

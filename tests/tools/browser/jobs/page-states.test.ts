@@ -183,10 +183,9 @@ test.each([{}, { delay_sec: 600 }])(
 )
 
 test('a job that ended before the upgrade is not called a success', async () => {
-  const node = await startNode()
+  const node = await startNode({ logFormatMax: 10 })
   await node.publish([{ topic: 'jobs', event_id: 'a' }])
   await call(node, 'POST', 'ack', { token: (await call(node, 'POST', 'consume')).token })
-  await reachNewestFormat(node)
 
   const { page, sees } = await show(node, '?id=a')
 
