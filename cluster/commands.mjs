@@ -52,6 +52,21 @@ export const COMMANDS = /** @type {const} */ ({
       'node-env': ['NAME=VALUE,…', 'more environment variables for every node, such as FSYNC=off'],
     },
   },
+  init: {
+    summary: 'prepares a production cluster: its secrets, and a folder for each machine',
+    operand: 'dir',
+    options: {
+      dir: ['DIR', 'the folder of the cluster; keep it'],
+      hosts: ['HOST,…', 'the names or addresses of the machines of a new cluster'],
+      names: ['NAME,…', "with --hosts: more names for all certificates, such as a balancer's"],
+      add: ['HOST,…', 'write a folder for a further machine'],
+      remove: ['ID,…', 'take a machine such as n3 out of all lists; with --add, replace it'],
+      renew: 'issue new certificates for all machines, valid for a year',
+    },
+    notes:
+      'HOST:PORT chooses the port for clients (8001); the nodes reach each other 1000 above it.\n' +
+      'It contacts no machine, and prints the commands that remain.',
+  },
   node: {
     summary: 'runs one node with the settings of the environment, for a server',
     options: { 'print-config': 'show the effective settings, without secrets, and exit' },

@@ -11,8 +11,8 @@ import { FOLLOWER_FLAGS, restartWithNodeFlags } from './node-flags.mjs'
 import { IS_WINDOWS, notOnWindows } from './node-version.mjs'
 import { orExplain, programFile, setUp } from './setup.mjs'
 
-/** These run or control nodes, or write a backup. All other commands are only clients. */
-const NOT_ON_WINDOWS = ['start', 'node', 'kill', 'restart', 'backup', 'chaos', 'bench']
+/** These run or control nodes, or write secrets or a backup. All other commands are only clients. */
+const NOT_ON_WINDOWS = ['start', 'init', 'node', 'kill', 'restart', 'backup', 'chaos', 'bench']
 
 const [name, ...parameters] = withHelpAsOption(process.argv.slice(2))
 /** In `sekali --help | head`, the program `head` may end first. */

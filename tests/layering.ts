@@ -36,7 +36,7 @@ export const ORDER: Readonly<Record<string, string>> = {
   'node/capabilities/page': 'common/ explorer/ jobs/ status/ ./',
   cluster:
     'commands.mjs node-flags.mjs node-version.mjs install-lock.mjs setup.mjs packaging/ commands/common/ commands/input/ ' +
-    'shipper/ commands/compare/ commands/backup/ local/ verify/ledger/ commands/publish/ commands/search/ commands/forget/ commands/queue/ ' +
+    'shipper/ commands/compare/ commands/backup/ local/ verify/ledger/ commands/publish/ commands/search/ commands/forget/ commands/queue/ commands/init/ ' +
     'verify/chaos/ verify/bench/ verify/soak/ commands/ ./',
 }
 
@@ -74,6 +74,10 @@ const REACH: Readonly<Record<string, Reach>> = {
   // It starts nodes as processes.
   'cluster/': { others: ['client/'], packages: PROGRAM },
   'cluster/commands/publish/': { others: ['client/'], packages: [...PROGRAM, 'csv-parse'] },
+  'cluster/commands/init/': {
+    others: ['client/'],
+    packages: [...PROGRAM, '@peculiar/x509', 'reflect-metadata'],
+  },
   'cluster/packaging/': { packages: ['node:', 'rolldown', 'typescript'] },
 }
 

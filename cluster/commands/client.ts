@@ -5,7 +5,6 @@
 // because the file has only its SHA-256 hash. The file is written only if a node would accept all
 // of it.
 
-import { hash, randomBytes } from 'node:crypto'
 import {
   type ClientsFile,
   ClientsFileError,
@@ -23,17 +22,11 @@ import {
 } from './common/args.ts'
 import { SettingsFile, type SettingsFormat } from './common/settings-file.ts'
 import { print, say } from './common/terminal.ts'
+import { drawToken, type Token } from './common/tokens.ts'
 
 type Values = ValuesOf<'client'>
 type Client = ClientsFile['clients'][number]
-type Token = NonNullable<Client['tokens']>[number]
 
-const TOKEN_BYTES = 32
-/**
- * Each token begins with this text. So people, and programs that look for leaked secrets, can
- * recognise a token.
- */
-const TOKEN_PREFIX = 'sekali_'
 const DAY_MS = 24 * 60 * 60 * 1_000
 /** How long the old tokens are valid after a new one was created. */
 const ROTATION_DAYS = '7'
@@ -150,11 +143,6 @@ function endingBy(endsAt: string, tokens: readonly Token[]): Token[] {
 function show(token: string): void {
   say('The token, which is shown only now:')
   print(token)
-}
-
-function drawToken(until?: string): { token: string; entry: Token } {
-  const token = TOKEN_PREFIX + randomBytes(TOKEN_BYTES).toString('base64url')
-  return { token, entry: { sha256: hash('sha256', token), ...(until !== undefined && { until }) } }
 }
 
 function inDays(text: string): string {

@@ -13,10 +13,13 @@ import { bundle, nodeEntries } from './bundle.ts'
 import { standalone } from './readme.ts'
 
 const ROOT = path.join(import.meta.dirname, '..', '..')
+const MODULES = path.join(ROOT, 'node_modules')
 const PROGRAM = path.join(ROOT, 'dist', 'sekali')
 const CLIENT = path.join(ROOT, 'dist', 'sekali-client')
 /** The page /docs needs these files of Swagger UI, whose package reports each installation. */
 const SWAGGER_UI = ['LICENSE', 'NOTICE', 'swagger-ui-bundle.js', 'swagger-ui.css']
+/** Only the bundle has these libraries, because their packages take 5 MB. So it must bring their licences. */
+const ONLY_BUNDLED = ['csv-parse', '@peculiar/*', 'asn1js', 'reflect-metadata', 'tslib', 'tsyringe']
 
 const { version, license, dependencies } = readJson('package.json')
 
@@ -67,17 +70,19 @@ async function buildProgram(): Promise<void> {
   for (const file of [
     'cluster/verify/bench/delays/delay.c',
     'cluster/verify/bench/delays/probe.mjs',
+    'cluster/commands/init/install.sh',
+    'cluster/commands/init/sekali.service',
+    'docs/monitoring/sekali.rules.yml',
   ])
     cpSync(path.join(ROOT, file), path.join(PROGRAM, file))
   for (const file of SWAGGER_UI) {
     const source = path.join(ROOT, 'node_modules', 'swagger-ui-dist', file)
     cpSync(source, path.join(PROGRAM, 'node/front/http/pages/swagger-ui', file))
   }
-  // Only the bundle has this library, because its package takes 1.7 MB.
-  cpSync(
-    path.join(ROOT, 'node_modules', 'csv-parse', 'LICENSE'),
-    path.join(PROGRAM, 'cluster', 'commands', 'csv-parse.LICENSE'),
-  )
+  for (const file of globSync(`{${ONLY_BUNDLED.join()}}/LICENSE*`, { cwd: MODULES })) {
+    const name = `${path.dirname(file).replace('/', '-')}.LICENSE`
+    cpSync(path.join(MODULES, file), path.join(PROGRAM, 'cluster', 'commands', name))
+  }
   writeJson(path.join(PROGRAM, 'package.json'), { version, type: 'module' })
 }
 

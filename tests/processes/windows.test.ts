@@ -39,7 +39,7 @@ function freshClone(): string {
   return path.join(directory, 'cluster', 'sekali.mjs')
 }
 
-test.each(['start', 'node', 'kill', 'restart', 'backup', 'chaos', 'bench'])(
+test.each(['start', 'init', 'node', 'kill', 'restart', 'backup', 'chaos', 'bench'])(
   '`sekali %s` is refused',
   (name) => {
     const { status, stderr } = run([freshClone(), name])

@@ -8,10 +8,10 @@ import { program, run } from '../programs.ts'
 
 const EXAMPLES = path.join(import.meta.dirname, '..', '..', '..', 'docs', 'examples')
 
-test.for(['sekali.service', 'sekali-logs.service'])(
+test.for(['../../cluster/commands/init/sekali.service', 'sekali-logs.service'])(
   'systemd accepts %s',
   async (name, { directory }) => {
-    const unit = path.join(directory, name)
+    const unit = path.join(directory, path.basename(name))
     copyFileSync(path.join(EXAMPLES, name), unit)
 
     expect(await run(program('systemd-analyze', 'systemd'), ['verify', unit])).toEqual({
