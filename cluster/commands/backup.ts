@@ -7,6 +7,7 @@
 // state.
 
 import type { Label } from '../../client/contract/files/backup.ts'
+import { reportSaved } from './backup/download.ts'
 import { folderOf, shardFoldersIn } from './backup/layout.ts'
 import { type Listed, listBackups } from './backup/list.ts'
 import { explained, type Saved, saveInto } from './backup/save.ts'
@@ -76,6 +77,12 @@ async function save(dir: string, target: Target, { local, check }: Values): Prom
       },
     }).finally(() => display.clear())
     print(`${prefix}${folder}: ${described(saved, local)}`)
+    // A backup with --local may lack acknowledged events, so it must not silence the alert.
+    if (!local) {
+      await reportSaved(saved.url, saved.position).catch(({ message }: Error) =>
+        warn(`${prefix}the backup is saved, but the metrics of ${saved.url} lack it: ${message}`),
+      )
+    }
     if (wasDamaged)
       warn(`${prefix}the new backup needs no damaged file, and the next one builds on it`)
     if (saved.isOlder) {

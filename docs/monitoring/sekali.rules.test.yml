@@ -737,6 +737,34 @@ tests:
         exp_samples:
           - { labels: 'ALERTS{alertname="SekaliMessagesStuck", alertstate="firing", group="default", job="sekali", severity="warning", topic="jobs"}', value: 1 }
 
+  # SekaliBackupOld: three hours after the backup at 60m, although its node has restarted at 70m
+  - interval: 1m
+    input_series:
+      - { series: 'sekali_backup_saved_timestamp_seconds{job="sekali", instance="n1"}', values: '0x59 3600x9 0x180' }
+      - { series: 'sekali_backup_saved_timestamp_seconds{job="sekali", instance="n2"}', values: '0x250' }
+    promql_expr_test:
+      - expr: ALERTS{alertname="SekaliBackupOld", alertstate="firing"}
+        eval_time: 239m
+        exp_samples: []
+      - expr: ALERTS{alertname="SekaliBackupOld", alertstate="firing"}
+        eval_time: 241m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="SekaliBackupOld", alertstate="firing", job="sekali", severity="warning"}', value: 1 }
+
+  # SekaliBackupOld: a cluster that begins at 150m and never has a backup; that of another shard does not count
+  - interval: 1m
+    input_series:
+      - { series: 'sekali_backup_saved_timestamp_seconds{job="sekali", instance="n1", shard="0"}', values: '_x150 0x70' }
+      - { series: 'sekali_backup_saved_timestamp_seconds{job="sekali", instance="n2", shard="1"}', values: '0+60x220' }
+    promql_expr_test:
+      - expr: ALERTS{alertname="SekaliBackupOld", alertstate="firing"}
+        eval_time: 209m
+        exp_samples: []
+      - expr: ALERTS{alertname="SekaliBackupOld", alertstate="firing"}
+        eval_time: 210m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="SekaliBackupOld", alertstate="firing", job="sekali", severity="warning", shard="0"}', value: 1 }
+
   # SekaliFsyncOff: for five minutes
   - interval: 15s
     input_series:

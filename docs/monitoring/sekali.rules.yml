@@ -435,7 +435,7 @@ groups:
           summary: 'The certificate chain of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}.'
           description: 'After that, clients refuse to talk to this node.'
           runbook: >-
-            Replace the files that TLS_CERT_FILE and TLS_KEY_FILE name. The node reads them again by itself.
+            Run `sekali init DIR --renew`, or replace the files of TLS_CERT_FILE and TLS_KEY_FILE. The node reads them again by itself.
             If the node's own certificate lasts longer, a CA in TLS_CERT_FILE is the one that ends.
 
       - alert: SekaliClientCaEnds
@@ -511,6 +511,23 @@ groups:
             them too old, so the disks may fill up.
           runbook: >-
             Compare the time of day on all machines, and let NTP set it. Nothing else is needed.
+
+      # For hourly backups. A node forgets the time when it restarts, so the rule looks back.
+      - alert: SekaliBackupOld
+        expr: >-
+          time() - max by (job, shard) (max_over_time(sekali_backup_saved_timestamp_seconds[2h]))
+          > 2 * 3600
+        for: 1h
+        keep_firing_for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            {{ $labels.job }}{{ with $labels.shard }}, shard {{ . }},{{ end }} has no backup from the last three hours.
+          description: 'If all disks were lost now, so would be everything since the newest backup.'
+          runbook: >-
+            Run `sekali backup` by hand, and read its message. Then check the job that should run it
+            every hour (docs/operations/backup.md).
 
       - alert: SekaliRulesPaused
         expr: max by (job, shard) (sekali_retention_rules_paused) > 0

@@ -28,6 +28,12 @@ export const CLUSTER_HEADER = 'sekali-cluster'
 export const FORMAT_HEADER = 'sekali-backup-format'
 export const COMPRESSED_FORMAT = 3
 
+/**
+ * In a request of HEAD /backup: the client has durably saved a backup that ends at `after`. Only the
+ * client knows that, because its disk can fail after the node has sent everything.
+ */
+export const SAVED_HEADER = 'sekali-backup-saved'
+
 export const FRAME = { events: 1, records: 2, summary: 3, label: 4, compressedEvents: 5 } as const
 
 const FRAME_HEAD_BYTES = 9

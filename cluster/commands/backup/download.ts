@@ -17,6 +17,7 @@ import {
   FRAME,
   framesIn,
   readSummary,
+  SAVED_HEADER,
   type Summary,
 } from '../../../client/contract/files/backup.ts'
 import { CommandError } from '../common/args.ts'
@@ -55,6 +56,14 @@ export async function download(
   if (downloaded !== null) return downloaded
   const reasons = [...failures].map(([url, error]) => `${url}: ${reasonOf(error)}`)
   throw new CommandError(`no node sent a complete backup: ${reasons.join('; ')}`)
+}
+
+/** Tells the node that has sent a backup that it is saved, for the alert on old backups. */
+export async function reportSaved(url: string, position: number): Promise<void> {
+  const route = `${url}/backup?after=${position}&consistency=local`
+  const answer = await get(route, 'HEAD', { [SAVED_HEADER]: 'true' })
+  answer.destroy()
+  if (answer.statusCode !== 200) throw new Error(`it answered ${answer.statusCode}`)
 }
 
 /** Null when each node has failed once since the last progress. */
@@ -142,14 +151,15 @@ function originIn(headers: IncomingHttpHeaders): Origin {
 }
 
 /** Not fetch(): it fails if a node ends while the disk is slower than the network. */
-async function get(url: string): Promise<IncomingMessage> {
+async function get(url: string, method = 'GET', more = {}): Promise<IncomingMessage> {
   const token = tokenOf()
   const headers = {
+    ...more,
     [FORMAT_HEADER]: COMPRESSED_FORMAT,
     ...(token !== undefined && { authorization: `Bearer ${token}` }),
   }
   // The global agent would ask the proxy of NODE_USE_ENV_PROXY.
-  const options = { headers, timeout: SILENCE_MS_MAX, agent: false }
+  const options = { method, headers, timeout: SILENCE_MS_MAX, agent: false }
   const request = (url.startsWith('https:') ? https : http).get(url, options)
   request.on('timeout', () => request.destroy(new Error('it does not answer')))
   const [answer] = await once(request, 'response')

@@ -8,6 +8,7 @@ import {
   CLUSTER_HEADER,
   COMPRESSED_FORMAT,
   FORMAT_HEADER,
+  SAVED_HEADER,
 } from '../../../client/contract/files/backup.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import type { Caller } from '../../front/access/caller.ts'
@@ -23,7 +24,8 @@ import { identify } from './history.ts'
 /** Each holds several copies of a frame, which can have 8 MiB. */
 const BACKUPS_MAX = 4
 
-export function backupRoutes(node: Node) {
+/** `onSaved` is called when a client reports that it has saved a backup. */
+export function backupRoutes(node: Node, onSaved: () => void) {
   let running = 0
   return new Hono<Env>().get(
     '/backup',
@@ -34,7 +36,8 @@ export function backupRoutes(node: Node) {
         'For `sekali backup`, which checks the stream and writes it into a folder. The stream has all events after ' +
         '`after`, then all locks, the queue and the cache, and at its end a summary. It has no content that ' +
         'was forgotten before the request. A client with `operate`, and `read` for `**`, has the right ' +
-        '`backup` too. With the header `Sekali-Backup-Format: 3`, the events may come compressed.',
+        '`backup` too. With the header `Sekali-Backup-Format: 3`, the events may come compressed. ' +
+        'HEAD with the header `Sekali-Backup-Saved` tells the metrics that a backup up to `after` is saved.',
       answers: {
         200: {
           description: 'Frames, as client/contract/files/backup.ts describes them.',
@@ -68,6 +71,7 @@ export function backupRoutes(node: Node) {
       if (!(await canBeginAfter(after, snapshot))) {
         throw badParameter('after', 'is not the end of a backup of this cluster')
       }
+      if (c.req.header(SAVED_HEADER) !== undefined) onSaved()
       const mayCompress = Number(c.req.header(FORMAT_HEADER)) >= COMPRESSED_FORMAT
       const compress = mayCompress ? ZSTD_IN_THREADS.compress : null
       const all = framesOf(snapshot, after, () => node.backend.snapshot(isLastCopy), compress)

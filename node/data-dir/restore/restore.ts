@@ -17,6 +17,7 @@ import { type Backup, chunksOfLines, type SavedState } from './backup.ts'
 import type { Wanted } from './choice.ts'
 import { logProgress } from './progress.ts'
 import { purgedEvents } from './purged-events.ts'
+import { watchArrivals } from './redelivery.ts'
 
 export interface RestoreOptions extends Omit<Wanted, 'from'> {
   readonly dataDir: string
@@ -44,9 +45,13 @@ export async function restore(
         log.warn('RESTORE_FROM is not used: the cluster runs, and this node copies its data')
         return
       }
-      await installState(backup, options)
+      const { watched, redeliverFrom } = watchArrivals(backup)
+      await installState(watched, options)
       await beginLog(backup, { ...logOptions, drawStoreId: () => store })
-      log.info('restored a backup', { from, position: backup.report.last_position })
+      log.info('restored a backup', {
+        ...{ from, position: backup.report.last_position },
+        redeliver_from: redeliverFrom().toISOString(),
+      })
     },
   )
 }

@@ -111,6 +111,11 @@ export const INCIDENTS = {
   },
   SekaliDiskLow: { sekali_disk_low: gauge(0, 1) },
   SekaliClocksDiffer: { sekali_clock_offset_seconds: spiky(0.2, -60) },
+  SekaliBackupOld: {
+    sekali_backup_saved_timestamp_seconds: arrival(
+      (minute, isFaulty) => minute % 60 === 0 && !isFaulty,
+    ),
+  },
   SekaliRulesPaused: { sekali_retention_rules_paused: spiky(0, 2) },
   SekaliRuleWaits: { sekali_retention_rules_waiting: spiky(0, 1) },
   SekaliRulesNearlyFull: { sekali_retention_fill_ratio: spiky(0.5, 0.95) },
