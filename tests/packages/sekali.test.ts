@@ -68,7 +68,7 @@ describe('alone in a project', () => {
   // npm packs the last commit. With changes that are not committed, the files differ.
   beforeAll(async () => {
     const page = readFileSync(path.join(ROOT, 'docs/operations/deployment.md'), 'utf8')
-    const [, flags] = /^npm install --prefix \S+ (.*?) ?git\+https:/m.exec(page)!
+    const [, flags] = / npm install --prefix \S+ (.*?) ?git\+https:/m.exec(page)!
     const fromGit = [...flags!.split(' '), `git+file://${ROOT}`]
     await installWithNpm12(alone, ...volume([tarball('sekali')], fromGit))
   })
@@ -93,6 +93,22 @@ describe('alone in a project', () => {
       false,
       false,
     ])
+  })
+
+  test('`sekali init` writes files that a node accepts, and the rules of the manual', async () => {
+    const program = alone.program('sekali', 'cluster/sekali.mjs')
+    const read = (...parts: string[]) => readFileSync(path.join(...parts), 'utf8')
+    await alone.run(process.execPath, [program, 'init', 'production', '--hosts', 'a,b,c'])
+    await alone.run(process.execPath, [program, 'init', 'production', '--renew'])
+    const folder = path.join(alone.directory, 'production')
+
+    const check = ['--env-file=settings', program, 'node', '--print-config']
+    const config = execFileSync(process.execPath, check, { cwd: path.join(folder, 'n2') })
+
+    expect(String(config)).toContain('https://b:8001')
+    expect(read(folder, 'prometheus/sekali.rules.yml')).toBe(
+      read(ROOT, 'docs/monitoring/sekali.rules.yml'),
+    )
   })
 
   test('ten lines of code publish an event twice', async () => {

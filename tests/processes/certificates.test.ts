@@ -1,8 +1,8 @@
-// A real node and the commands with a chain of root, intermediate and leaf, and the CA of the manual.
+// A real node and the commands with a chain of root, intermediate and leaf.
 
 import { execFile } from 'node:child_process'
 import { X509Certificate } from 'node:crypto'
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { Agent } from 'undici'
@@ -96,22 +96,4 @@ test('a CA is withdrawn even while the renewal of the node is faulty', async () 
   await expect(sekali.publish({ topic: 'orders', event_id: '2' })).rejects.toThrow(
     'TLS_CLIENT_CA_FILE',
   )
-})
-
-test('the certificates of the manual pass the strict verification of Python 3.13', async () => {
-  const cwd = path.join(directory, 'production')
-  const follow = (page: string, cwd: string) => {
-    const text = readFileSync(path.join(ROOT, page), 'utf8')
-    return run('sh', ['-ec', /^openssl req[^`]+/m.exec(text)![0]], { cwd })
-  }
-  const verify = async () =>
-    (await run('openssl', ['verify', '-x509_strict', '-CAfile', 'ca.pem', 'node.pem'], { cwd }))
-      .stdout
-  mkdirSync(cwd)
-
-  await follow('docs/operations/deployment.md', directory)
-  expect(await verify()).toContain('OK')
-
-  await follow('docs/operations/certificates.md', cwd)
-  expect(await verify()).toContain('OK')
 })

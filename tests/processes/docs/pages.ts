@@ -12,7 +12,7 @@ export const REASONS: Readonly<Record<string, string>> = {
   docker: 'needs a Docker engine; npm run test:compose has one',
   long: 'runs for longer than a test may; what it starts has tests of its own',
   machine: 'is for other machines than this one',
-  whole: 'is run with the others like it, by tests/tools/interop/production.test.ts',
+  whole: 'is run with the others like it, by tests/processes/init.test.ts',
   program: 'needs a program that npm does not bring; npm run test:tools has some',
 }
 

@@ -24,7 +24,9 @@ const NOTICED_MS = 6_000
 const READY_GRACE_MS = 5_000
 const EXAMPLES = path.join(import.meta.dirname, '..', '..', '..', 'docs', 'examples')
 const example = (name: string) => readFileSync(path.join(EXAMPLES, name), 'utf8')
-const SHUTDOWN_DELAY_MS = /SHUTDOWN_DELAY_MS=(\d+)/.exec(example('../../cluster/commands/init/sekali.service'))![1]
+const SHUTDOWN_DELAY_MS = /SHUTDOWN_DELAY_MS=(\d+)/.exec(
+  example('../../cluster/commands/init/sekali.service'),
+)![1]
 
 /** Their port for hooks is open beyond loopback, so they have the default SHUTDOWN_DELAY_MS. */
 async function nodesWithHooks() {

@@ -75,6 +75,24 @@ test('everything is as it was, and no token is given out a second time', async (
   expect(next.body.token).toBeGreaterThan(token + 2 ** 31)
 })
 
+test('a restore says to redeliver from a minute before its last event, however late it was saved', async () => {
+  const [node, folder] = [await startNode(), newDirectory()]
+  await publish(node, 'a', 1)
+  node.clock.advance(5_000)
+  const lastArrivalMs = node.clock.wallMs()
+  await publish(node, 'b', 1)
+  node.clock.advance(5_000)
+  await save(node, folder)
+  const info = vi.fn()
+
+  await restoreIfEmpty({ ...into(newDirectory(), folder), log: { info, warn: () => {} } })
+
+  expect(info).toHaveBeenCalledWith('restored a backup', {
+    ...{ from: folder, position: 2 },
+    redeliver_from: new Date(lastArrivalMs - 60_000).toISOString(),
+  })
+})
+
 test('scheduled jobs come at their time, except those that were done, discarded or erased', async () => {
   const old = await startJobs()
   const later = { delay_sec: 60 }

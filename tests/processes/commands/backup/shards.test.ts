@@ -1,7 +1,7 @@
 // The command over two shards, and their restore. `orders` belongs to shard 0, and `mails` to shard 1.
 
 import { execFile } from 'node:child_process'
-import { mkdirSync, readdirSync } from 'node:fs'
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test } from 'vitest'
 import { folderOf } from '../../../../cluster/commands/backup/layout.ts'
@@ -44,6 +44,26 @@ function run(...words: string[]) {
 
 const shownOf = async (folder: string, shard: Shard | null) =>
   shown(await restored(folder, { shard }))
+
+test('the metrics of a shard show its backup, unless that was local or could not be saved', async () => {
+  const { zero, one, all, folder } = await twoShards()
+  const areSaved = () =>
+    Promise.all(
+      [zero, one].map(async ({ url }) => {
+        const text = await (await fetch(`${url}/metrics`)).text()
+        return Number(/^sekali_backup_saved_timestamp_seconds (.+)/m.exec(text)![1]) > 0
+      }),
+    )
+
+  await (await fetch(`${one.url}/backup`)).arrayBuffer()
+  expect(await run(folder, '--nodes', all, '--local')).toMatchObject({ code: 0 })
+  expect(await areSaved()).toEqual([false, false])
+
+  rmSync(path.join(folder, 'shard-1'), { recursive: true })
+  writeFileSync(path.join(folder, 'shard-1'), '')
+  expect(await run(folder, '--nodes', all)).toMatchObject({ code: 1 })
+  expect(await areSaved()).toEqual([true, false])
+})
 
 test('all shards are saved, also after damage in one, and each node restores its own', async () => {
   const { one, all, folder } = await twoShards()
