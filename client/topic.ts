@@ -23,7 +23,7 @@ export interface TopicPublishOptions
     Pick<EventInput, 'source' | 'timestamp' | 'run_at' | 'delay_sec'> {}
 
 /** Without an `event_id`, a handler's result gets one that is the same in each delivery. */
-export type TopicEventOptions = Omit<EventInput, 'topic' | 'payload'>
+export type TopicEventOptions = Omit<EventInput, 'topic' | 'payload' | 'key_from'>
 
 export type BuiltEvent<Payload> = EventInput & { readonly payload: Payload & object }
 

@@ -14,9 +14,10 @@ import type {
   Snapshot,
   Standing,
 } from '../front/api.ts'
+import { setKeyRule } from '../front/ingest/key-rules.ts'
 import { withFirstFingerprints } from '../legacy/first-fingerprints.ts'
-import type { EncodedEvents } from '../machine/formats/command.ts'
-import { OLDEST_SERVED_LOG_FORMAT } from '../machine/formats/log-format.ts'
+import { type EncodedEvents, KEY_FROM_ALL } from '../machine/formats/command.ts'
+import { KEYS_LOG_FORMAT, OLDEST_SERVED_LOG_FORMAT } from '../machine/formats/log-format.ts'
 import type { EntryOutcome, EntryResult } from '../machine/formats/results.ts'
 import type { EventReader, StoreStats } from '../machine/queries/types.ts'
 import type { AddressedOp } from '../machine/records/contract.ts'
@@ -273,6 +274,7 @@ export class Backend implements Api {
     const turnMs = ops.length > 0 ? null : this.throttle.turnOf(batch.count, deadlineMs)
     if (turnMs !== null) await this.#waiters.until(turnMs, () => this.#stopping)
     if (batch.hasTimes) await this.#stampRunTimes(batch, deadlineMs)
+    if (this.#options.records.format < KEYS_LOG_FORMAT) this.#keepOldKeys(batch)
     const needsLook = batch.rounded !== undefined && !this.#replica.rebuilding
     const events = needsLook ? await withFirstFingerprints(batch, this.events) : batch
     const { answers, outcome } = await (mayBeScattered(events)
@@ -282,6 +284,13 @@ export class Backend implements Api {
         })
       : this.#ask(ops, events, deadlineMs))
     return { answers, outcome: outcome! }
+  }
+
+  /** A node of the last release may still run, or return, and it knows only one rule. An import must wait. */
+  #keepOldKeys(batch: EncodedEvents): void {
+    if (batch.hasKeyFrom)
+      throw this.#readiness.writeRefusal(true) ?? this.formats.refusal([], KEYS_LOG_FORMAT)
+    setKeyRule(batch, KEY_FROM_ALL)
   }
 
   get #mayAnswerAlone(): boolean {

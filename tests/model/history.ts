@@ -5,7 +5,7 @@ import * as fc from 'fast-check'
 import { checkRest, checkStep } from './checks.ts'
 import { Model, Violation } from './model.ts'
 import { BACKUP_STEPS } from './steps/backup.ts'
-import { EVENT_STEPS } from './steps/events.ts'
+import { EVENT_STEPS, RESEND_STEPS } from './steps/events.ts'
 import { FAULT_STEPS } from './steps/faults.ts'
 import { SPLIT_STEPS } from './steps/hooks.ts'
 import { JOB_STEPS } from './steps/jobs.ts'
@@ -30,7 +30,13 @@ const COMMON: Kinds = {
   ...SEARCH_STEPS,
   ...QUERY_STEPS,
 }
-export const KINDS: Kinds = { ...COMMON, ...MEMBER_STEPS, ...JOB_STEPS, ...SPLIT_STEPS }
+export const KINDS: Kinds = {
+  ...COMMON,
+  ...MEMBER_STEPS,
+  ...JOB_STEPS,
+  ...SPLIT_STEPS,
+  ...RESEND_STEPS,
+}
 const STEPS_MAX = 50
 
 /** Kinds of steps that concern the same parts of the product. */
@@ -41,7 +47,7 @@ const THEMES = [
   ['work', 'workAndFail', 'push', 'forgetIds'],
   ['batch', 'read', 'follow', 'forget'],
   ['batch', 'restart', 'killAtNextTable'],
-  ['webhook', 'webhookBatches', 'forgetIds', 'backup', 'restore'],
+  ['webhook', 'webhookBatches', 'forgetIds', 'backup', 'restore', 'resend', 'work'],
   ['exportLogs', 'exportAgain', 'forget', 'restart'],
   ['pushLines', 'exportAgain', 'publishFile', 'publishFile', 'forgetIds', 'query'],
   ['logs', 'logs', 'search', 'search', 'histogram', 'forget', 'forgetIds', 'rest'],

@@ -155,6 +155,8 @@ export class Shard {
   state: State = { events: [], rules: new Map(), groups: new Map() }
   /** Those of the present folder, the oldest first. */
   backups: Backup[] = []
+  /** The events that restores have lost, and that their senders have not sent again. */
+  lost: Event[] = []
   trouble: Trouble | null = null
   /** The ids of the nodes, the oldest first. */
   members: string[] = []
@@ -474,6 +476,7 @@ export class Shard {
     const newest = this.backups.at(-1)!.state.events
     if (bringsBack)
       for (const [pattern, rule] of rules) rules.set(pattern, { ...rule, isPaused: true })
+    this.lost.push(...this.state.events.slice(events.length))
     this.state = { events: bringsBack ? events : newest.slice(0, events.length), rules, groups }
     Object.assign(this, { backups: [], trouble: null })
     this.#found(size)
@@ -496,7 +499,7 @@ export class Model {
   readonly shards: Shard[]
   /** Of the last payload. No restore takes it back. */
   serial = 0
-  /** The key of each message that a worker has had, by serial number. */
+  /** The key of each message that a worker has had, by serial number. An event that is sent again keeps both. */
   readonly keys = new Map<number, string>()
 
   constructor(shards: number, size: number) {

@@ -8,6 +8,7 @@ import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type * as Client from '../../client/index.ts'
 import { leasePorts, type PortLease } from '../../cluster/local/ports.ts'
+import { KEYS_LOG_FORMAT } from '../../node/machine/formats/log-format.ts'
 import type { Checkout, Program } from './checkout.ts'
 import { must, PLACES, Violation } from './model.ts'
 import type { Machine } from './preload.ts'
@@ -179,11 +180,13 @@ export class World {
   readonly #commands = new Map<Promise<Ran>, () => void>()
   readonly #closing = new AbortController()
   readonly #splits: boolean
+  readonly #resends: boolean
   #lease!: PortLease
   #shards = 1
 
   constructor({ checkout, patienceMs, without }: Setting) {
     this.#splits = !without?.includes('webhookBatches')
+    this.#resends = !without?.includes('resend')
     this.checkout = checkout
     this.patienceMs = patienceMs
     const { promise, reject } = Promise.withResolvers<never>()
@@ -259,7 +262,14 @@ export class World {
 
   /** Waits for the nodes, and replaces the client, which remembers positions and members. */
   async connect(): Promise<void> {
-    await this.ready(this.nodes.flat().filter(({ run, machine }) => run && !machine.isDiskLow))
+    const nodes = this.nodes.flat().filter(({ run, machine }) => run && !machine.isDiskLow)
+    await this.ready(nodes)
+    // A new cluster raises its log format a moment after it is ready. Until then, keys have the time of arrival.
+    for (const node of this.#resends ? nodes : [])
+      await this.eventually('a new cluster takes the newest log format', async () => {
+        const { log_format } = await node.json<{ log_format: number }>('/cluster')
+        if (log_format < KEYS_LOG_FORMAT) throw new Error(`it has ${log_format}`)
+      })
     const { Sekali }: typeof Client = await import(this.checkout('client'))
     await this.sekali?.close()
     this.sekali = new Sekali({ ...this.addresses, deadlineMs: this.patienceMs })

@@ -51,6 +51,11 @@ export const storedRunAtSchema = z.string().optional().meta({
   description: 'In UTC. Only if the event was published with run_at or delay_sec.',
 })
 
+export const KEY_FROM = /^(?:content|id|[0-9a-f]{32})$/
+export const KEY_FROM_FAULT = 'is not "content", "id" or the 32 hexadecimal digits of an export'
+
+const keyFromSchema = z.string().regex(KEY_FROM, KEY_FROM_FAULT).optional()
+
 /** One event as POST /publish accepts it. */
 export const eventSchema = z
   .strictObject({
@@ -60,6 +65,9 @@ export const eventSchema = z
     source: sourceSchema.optional(),
     payload: payloadSchema.optional(),
     ...scheduleFields,
+    key_from: keyFromSchema.meta({
+      description: 'For an import: that of the stored event, so that its message keeps its `key`.',
+    }),
   })
   .meta({ id: 'Event' })
 
@@ -78,6 +86,9 @@ export const storedEventSchema = z
       .string()
       .meta({ description: 'When a node received it, in the format of RFC 3339.' }),
     run_at: storedRunAtSchema,
+    key_from: z.string().optional().meta({
+      description: 'Only if the `key` of its message omits the timestamp. An import passes it on.',
+    }),
     payload: payloadSchema,
     cloudevent: z.literal(true).optional().meta({
       description:

@@ -11,6 +11,8 @@ const BETWEEN = new RegExp(
     String.raw`\\u\{[\da-fA-F]{1,6}\}|\\u0000`,
     String.raw`[…\p{Cc}\p{Cs}\ufffd]`,
     String.raw`\s\s`,
+    // This fingerprint is in no stored text.
+    String.raw`(?<="key_from":")[\da-f]+(?!\w)`,
     // `--json` moves the payload to the end of the event.
     ',(?="(?:payload|received_at)":)|(?<=[}])[}](?=\\s*$)',
   ].join('|'),

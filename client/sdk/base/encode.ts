@@ -5,7 +5,12 @@
 // may have other limits.
 
 import { byteLength } from '#platform'
-import { DELAY_SECONDS_MAX, type Event } from '../../contract/api/event.ts'
+import {
+  DELAY_SECONDS_MAX,
+  type Event,
+  KEY_FROM,
+  KEY_FROM_FAULT,
+} from '../../contract/api/event.ts'
 import { REQUEST_LIMITS } from '../../contract/api/limits.ts'
 import { nameFault, textFault, topicFault } from '../../contract/api/topic.ts'
 import { asInstant, INSTANT_FAULT } from '../../contract/instant.ts'
@@ -30,6 +35,8 @@ export interface EventInput extends Pick<NewEvent, 'topic' | 'event_id'> {
   readonly timestamp?: Date | string | null | undefined
   readonly run_at?: Date | string | null | undefined
   delay_sec?: number | null | undefined
+  /** For a copy of a stored event: its `key_from`, so that the copy has the same `key`. */
+  key_from?: string | null | undefined
 }
 
 export interface EncodedEvent {
@@ -86,7 +93,7 @@ export function bytesOf(events: readonly EncodedEvent[]): number {
   return events.reduce((sum, { bytes }) => sum + bytes, 0)
 }
 
-const OPTIONAL = ['source', 'timestamp', 'payload', 'run_at', 'delay_sec'] as const
+const OPTIONAL = ['source', 'timestamp', 'payload', 'run_at', 'delay_sec', 'key_from'] as const
 const FIELDS: ReadonlySet<string> = new Set(['topic', 'event_id', ...OPTIONAL])
 
 /** Has the rules of eventSchema. It needs less time, and each publish calls it for each field. */
@@ -111,5 +118,6 @@ function faultOf(field: string, value: unknown): string | null {
   if (field === 'topic') return topicFault(value)
   if (field === 'event_id') return nameFault(value)
   if (field === 'source') return textFault(value)
+  if (field === 'key_from') return KEY_FROM.test(value) ? null : KEY_FROM_FAULT
   return asInstant(value) === null ? INSTANT_FAULT : null
 }

@@ -13,7 +13,7 @@ const LEADING_LINES = 5
 const SAMPLED_LINES = 200
 const EVENT_FIELDS = new Set([
   ...['topic', 'event_id', 'timestamp', 'source', 'payload', 'run_at', 'delay_sec'],
-  ...['position', 'received_at', 'cloudevent', 'place'],
+  ...['position', 'received_at', 'key_from', 'cloudevent', 'place'],
 ])
 /** The body of a publish, or a page of events. */
 const ENVELOPE = /^\s*\{\s*"events"\s*:\s*\[\s*\{/

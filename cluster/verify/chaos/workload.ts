@@ -4,7 +4,7 @@
 import type { Event } from '../../../client/contract/api/event.ts'
 import { seededRandom } from '../../commands/publish/synthetic.ts'
 
-export type ChaosEvent = Required<Omit<Event, 'timestamp' | 'run_at' | 'delay_sec'>>
+export type ChaosEvent = Required<Omit<Event, 'timestamp' | 'run_at' | 'delay_sec' | 'key_from'>>
 
 /** How many of the duplicates have another content. */
 const CONFLICT_SHARE = 0.03

@@ -15,6 +15,7 @@ import type { Reader } from '../../front/admission/reading.ts'
 import { bodyTooLarge } from '../../front/http/body.ts'
 import { codingOf, unpacked } from '../../front/http/codings.ts'
 import { eventTooLarge } from '../../front/ingest/faults.ts'
+import { setKeyRule } from '../../front/ingest/key-rules.ts'
 import { type PublishOptions, readPublish } from '../../front/ingest/read-publish.ts'
 import { withSource } from '../../front/ingest/renamed.ts'
 import {
@@ -22,6 +23,8 @@ import {
   FINGERPRINT_AT,
   FINGERPRINT_BYTES,
   joined,
+  KEY_FROM_FINGERPRINT,
+  KEY_FROM_ID,
 } from '../../machine/formats/command.ts'
 import { type Content, contentOf, textOrNothing, unwrapped } from './content.ts'
 import { type Handshake, handshakeOfPost } from './handshake.ts'
@@ -39,7 +42,7 @@ export interface DeliveryOptions extends Omit<PublishOptions, 'format'>, Head {
 interface Events extends EncodedEvents {
   /** The first event that should have had an id, and got the hash of its body instead. */
   readonly placeWithoutId: number | null
-  /** With the `source_field` in its fingerprint, as an import from text would have stored it. */
+  /** With the `source_field` in its fingerprint, as an import without `key_from` would have stored it. */
   readonly asImported?: EncodedEvents
 }
 
@@ -128,9 +131,11 @@ function readEvent(
   const chosen = listOf(hook.source_field)
     .map(field)
     .find((one) => one !== undefined)
-  if (chosen === undefined) return { ...event, placeWithoutId }
-  const delivery = { ...withSource(event, fitting(chosen)), placeWithoutId }
-  if (sender.on_conflict !== 'store') return delivery
+  const named = chosen === undefined ? event : withSource(event, fitting(chosen))
+  const delivery = { ...named, placeWithoutId }
+  if (sender.on_conflict === 'ignore') setKeyRule(delivery, KEY_FROM_ID)
+  else if (chosen !== undefined) setKeyRule(delivery, KEY_FROM_FINGERPRINT)
+  if (chosen === undefined || sender.on_conflict !== 'store') return delivery
   const head = JSON.stringify({ ...names, source: fitting(chosen) })
   return { ...delivery, asImported: eventOf(payloads, decoded, (payload) => encode(payload, head)) }
 }
@@ -166,11 +171,13 @@ function eventOf(
   for (const member of decoded()) {
     const bytes = attempt(`${wrapper.slice(0, -1)},${member}}`, 'event_too_large')?.bytes
     // The member only restates the body, and events of older releases lack it. So it is no part of the fingerprint.
-    bytes?.set(
+    if (bytes === undefined) continue
+    bytes.set(
       event.bytes.subarray(FINGERPRINT_AT, FINGERPRINT_AT + FINGERPRINT_BYTES),
       FINGERPRINT_AT,
     )
-    if (bytes !== undefined) return { count: 1, bytes }
+    setKeyRule({ count: 1, bytes }, KEY_FROM_FINGERPRINT)
+    return { count: 1, bytes }
   }
   return event
 }

@@ -5,6 +5,7 @@ import {
   EVENT_HEAD_BYTES,
   FINGERPRINT_AT,
   FINGERPRINT_BYTES,
+  KEY_FROM_ID,
   KEY_SPACE_TOPIC,
   writeEventHead,
 } from '../../machine/formats/command.ts'
@@ -72,7 +73,8 @@ export class BatchWriter {
       end += out.write(`${decoded}}`, end - 1) - 1
     }
 
-    writeEventHead(out, start, end - start, KEY_SPACE_TOPIC, [
+    // The id names one record. Its timestamp and its payload also depend on how well the node has read it.
+    writeEventHead(out, start, end - start, KEY_SPACE_TOPIC | KEY_FROM_ID, [
       topic,
       { length: idBytes },
       source,

@@ -10,6 +10,8 @@ import { SekaliError } from '../../../client/errors.ts'
 import {
   type EncodedEvents,
   FINGERPRINT_BYTES,
+  KEY_FROM_ALL,
+  KEY_FROM_CONTENT,
   KEY_SPACE_SOURCE,
 } from '../../machine/formats/command.ts'
 import { showInput } from '../../util/show-input.ts'
@@ -138,7 +140,8 @@ export class CloudEventEncoder extends Encoder {
     const attributes = this.#attributes as CheckedAttributes
     const topic = this.#options.topic ?? attributes.type
     const time = attributes.time ?? new Date(this.#options.receivedAtMs).toISOString()
-    const start = this.appendWithoutFingerprint(KEY_SPACE_SOURCE, [
+    const rule = time === attributes.time ? KEY_FROM_ALL : KEY_FROM_CONTENT
+    const start = this.appendWithoutFingerprint(KEY_SPACE_SOURCE | rule, [
       new Part(Buffer.from(topic)),
       new Part(Buffer.from(attributes.id)),
       new Part(Buffer.from(attributes.source)),

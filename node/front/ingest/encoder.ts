@@ -32,6 +32,7 @@ export abstract class Encoder {
   fault: SekaliError | null = null
   protected out: Buffer
   #outEnd = 0
+  protected hasKeyFrom = false
   #hasTimes = false
   readonly #rounded: RoundedFingerprint[] = []
   readonly #limits: PublishLimits
@@ -64,8 +65,12 @@ export abstract class Encoder {
 
   finish(): EncodedEvents {
     if (this.fault !== null) throw this.fault
-    const events = { count: this.json.eventIndex, bytes: this.out.subarray(0, this.#outEnd) }
-    const batch: EncodedEvents = this.#hasTimes ? { ...events, hasTimes: true } : events
+    let batch: EncodedEvents = {
+      count: this.json.eventIndex,
+      bytes: this.out.subarray(0, this.#outEnd),
+    }
+    if (this.#hasTimes) batch = { ...batch, hasTimes: true }
+    if (this.hasKeyFrom) batch = { ...batch, hasKeyFrom: true }
     return this.#rounded.length === 0 ? batch : { ...batch, rounded: this.#rounded }
   }
 
@@ -84,7 +89,7 @@ export abstract class Encoder {
   }
 
   protected appendWithoutFingerprint(
-    keySpace: number,
+    keySpaceAndRule: number,
     parts: Parts,
     time: RunTime | null = null,
   ): number {
@@ -98,7 +103,7 @@ export abstract class Encoder {
       larger.set(this.out.subarray(0, start))
       this.out = larger
     }
-    let kind = keySpace
+    let kind = keySpaceAndRule
     if (time !== null) {
       kind |= HAS_RUN_AT | (time.isDelay ? IS_DELAY : 0)
       writeUint48(this.out, start + EVENT_HEAD_BYTES, time.ms)

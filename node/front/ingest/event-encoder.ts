@@ -3,7 +3,7 @@
 // The node never drops or converts a part of an event silently. So it refuses an event that has an
 // unknown field, or the same field twice.
 
-import { DELAY_SECONDS_MAX } from '../../../client/contract/api/event.ts'
+import { DELAY_SECONDS_MAX, KEY_FROM, KEY_FROM_FAULT } from '../../../client/contract/api/event.ts'
 import { NAME_CODE_POINTS_MAX } from '../../../client/contract/api/limits.ts'
 import { textFault } from '../../../client/contract/api/topic.ts'
 import {
@@ -12,7 +12,14 @@ import {
   instantOf,
   instantOfText,
 } from '../../../client/contract/instant.ts'
-import { FINGERPRINT_BYTES, KEY_SPACE_TOPIC } from '../../machine/formats/command.ts'
+import {
+  FINGERPRINT_BYTES,
+  KEY_FROM_ALL,
+  KEY_FROM_CONTENT,
+  KEY_FROM_FINGERPRINT,
+  KEY_FROM_ID,
+  KEY_SPACE_TOPIC,
+} from '../../machine/formats/command.ts'
 import { showInput } from '../../util/show-input.ts'
 import { Encoder, type PublishLimits, type RunTime } from './encoder.ts'
 import { fingerprintOf } from './fingerprint.ts'
@@ -46,6 +53,7 @@ export class EventEncoder extends Encoder {
   #receivedAt: Buffer | null = null
   readonly #parts: Parts = [absent(), absent(), absent(), absent(), absent()]
   #time: RunTime | null = null
+  #keyFrom: string | null = null
   #payloadAt = 0
   #canonicalPayloadEnd = 0
 
@@ -63,13 +71,27 @@ export class EventEncoder extends Encoder {
     }
     for (const part of this.#parts) part.set(ABSENT)
     this.#time = null
+    this.#keyFrom = null
     json.hasLongNumber = false
     json.object(this.#member)
     this.#check()
     if (this.fault !== null) return
-    const start = this.appendWithoutFingerprint(KEY_SPACE_TOPIC, this.#parts, this.#time)
-    const fingerprint = this.#fingerprint()
-    this.writeFingerprint(start, fingerprint, json.hasLongNumber ? this.#rounded() : null)
+    const rule = this.#keyRule()
+    const start = this.appendWithoutFingerprint(KEY_SPACE_TOPIC | rule, this.#parts, this.#time)
+    if (rule === KEY_FROM_FINGERPRINT) {
+      this.writeFingerprint(start, Buffer.from(this.#keyFrom!, 'hex').toString('latin1'), null)
+    } else {
+      const fingerprint = this.#fingerprint()
+      this.writeFingerprint(start, fingerprint, json.hasLongNumber ? this.#rounded() : null)
+    }
+  }
+
+  #keyRule(): number {
+    const keyFrom = this.#keyFrom
+    if (keyFrom === null)
+      return this.#parts[TIMESTAMP].bytes === this.#receivedAt ? KEY_FROM_CONTENT : KEY_FROM_ALL
+    if (keyFrom === 'id') return KEY_FROM_ID
+    return keyFrom === 'content' ? KEY_FROM_CONTENT : KEY_FROM_FINGERPRINT
   }
 
   readonly #member = (): void => {
@@ -80,6 +102,7 @@ export class EventEncoder extends Encoder {
     if (field === -1) {
       const name = this.fault === null ? json.lastString() : ''
       if (name === 'run_at' || name === 'delay_sec') this.#timeMember(name)
+      else if (name === 'key_from') this.#keyFromMember()
       else this.#unknownMember()
       return
     }
@@ -103,6 +126,18 @@ export class EventEncoder extends Encoder {
     json.field = field
     const isDelay = field === 'delay_sec'
     this.#time = { isDelay, ms: isDelay ? this.#delayMs() : this.#runAtMs() }
+  }
+
+  #keyFromMember(): void {
+    const { json } = this
+    if (this.#keyFrom !== null) this.note('key_from', 'is given twice')
+    json.colon()
+    json.field = 'key_from'
+    const part = absent()
+    this.#text('key_from', part)
+    this.#keyFrom = String(part)
+    this.hasKeyFrom = true
+    if (!KEY_FROM.test(this.#keyFrom)) this.note('key_from', KEY_FROM_FAULT)
   }
 
   #runAtMs(): number {

@@ -1,4 +1,4 @@
-// Gives an encoded event another id or source. Its fingerprint stays.
+// Gives an encoded event another id or source. Its fingerprint and the rule of its key stay.
 
 import {
   type EncodedEvents,
@@ -36,7 +36,7 @@ export function withSource(batch: EncodedEvents, source: string): EncodedEvents 
 function rewritten(event: EventCursor, id: Uint8Array, source: Uint8Array): EncodedEvents {
   const { bytes, topicAt, eventIdAt, timestampAt, payloadAt } = event
   const out = joined([bytes.subarray(0, eventIdAt), id, source, bytes.subarray(timestampAt)])
-  writeEventHead(out, 0, out.length, KEY_SPACE_TOPIC, [
+  writeEventHead(out, 0, out.length, KEY_SPACE_TOPIC | event.keyRule, [
     { length: eventIdAt - topicAt },
     id,
     source,

@@ -2,7 +2,7 @@
 // called a command. All numbers are big-endian.
 //
 //   command:  version u8 · received_at u48 (ms since 1970) · salt 16 bytes · count u32 · events
-//   event:    size u32 (of the whole event) · kind u8 (1 for a CloudEvent, else 0)
+//   event:    size u32 (of the whole event) · kind u8 (1 for a CloudEvent, and the bits below)
 //             · fingerprint 16 bytes (a hash of the content)
 //             · lengths of topic u16, event_id u16, source u16, timestamp u8
 //             · run_at u48 (ms since 1970), if the kind has the bit HAS_RUN_AT
@@ -48,11 +48,19 @@ export const HAS_RUN_AT = 16
  * in the future, and apply clears it if that time has come meanwhile. A tombstone keeps it.
  */
 export const IS_DEFERRED = 32
-/** Only between the encoder and the proposer: `run_at` still counts from now. */
-export const IS_DELAY = 64
+/** Only between the encoder and the proposer: `run_at` still counts from now. It borrows the bit of IS_SHORT. */
+export const IS_DELAY = 128
 /** With IS_STRIPPED: the fingerprint has zeros behind its first SHORT_FINGERPRINT_BYTES. */
 export const IS_SHORT = 128
 export const SHORT_FINGERPRINT_BYTES = 4
+/** Without IS_STRIPPED: these two bits say what the key is made of, beside the topic and the id (event-key.ts). */
+export const KEY_RULE = 8 | 64
+/** The fingerprint, the source and the timestamp. It is the only rule below KEYS_LOG_FORMAT. */
+export const KEY_FROM_ALL = 0
+export const KEY_FROM_CONTENT = 8
+export const KEY_FROM_ID = 64
+/** The key of KEY_FROM_CONTENT, but the stored fields do not give the fingerprint, so an export must carry it. */
+export const KEY_FROM_FINGERPRINT = 8 | 64
 export const RUN_AT_BYTES = 6
 /** Stands for events in a row that are deleted whole: size u32 · kind · count u32. */
 export const DELETED = 4
@@ -75,6 +83,8 @@ export interface EncodedEvents {
   readonly rounded?: readonly RoundedFingerprint[]
   /** Some of the events have `run_at` or `delay_sec`. */
   readonly hasTimes?: true
+  /** Some of the events have `key_from`. */
+  readonly hasKeyFrom?: true
 }
 
 /** The fingerprint that the first releases gave to an event with long numbers. */
@@ -201,7 +211,11 @@ export class EventCursor {
   }
 
   get isBorrowed(): boolean {
-    return (this.bytes[this.start + KEY_SPACE_AT]! & IS_BORROWED) !== 0
+    return this.isStripped && (this.bytes[this.start + KEY_SPACE_AT]! & IS_BORROWED) !== 0
+  }
+
+  get keyRule(): number {
+    return this.isStripped ? KEY_FROM_ALL : this.bytes[this.start + KEY_SPACE_AT]! & KEY_RULE
   }
 
   get isDeferred(): boolean {
@@ -218,7 +232,7 @@ export class EventCursor {
     return this.isStripped ? readUint32(this.bytes, this.payloadAt) : this.end - this.start
   }
 
-  text(from: number, to: number, encoding: 'utf8' | 'latin1' = 'utf8'): string {
+  text(from: number, to: number, encoding: 'utf8' | 'latin1' | 'hex' = 'utf8'): string {
     return this.#text.toString(encoding, from, to)
   }
 

@@ -1,7 +1,7 @@
 // Writes a stored event as JSON text, in the three forms that clients get.
 
 import { type EventCursor, receivedAtMsOf } from './command.ts'
-import { eventKey } from './event-key.ts'
+import { eventKey, keyFromOf } from './event-key.ts'
 
 type Field = 'topic' | 'eventId' | 'source' | 'timestamp'
 type LabelledFields = readonly (readonly [label: Buffer, field: Field])[]
@@ -43,10 +43,16 @@ function runAtField({ runAtMs }: EventCursor): string {
   return runAtMs === null ? '' : `,"run_at":"${new Date(runAtMs).toISOString()}"`
 }
 
+/** A CloudEvent is imported as it was sent, with or without `time`, so it needs none. */
+function keyFromField(cursor: EventCursor): string {
+  const keyFrom = cursor.isCloudEvent ? null : keyFromOf(cursor)
+  return keyFrom === null ? '' : `,"key_from":"${keyFrom}"`
+}
+
 export function eventJson(cursor: EventCursor, position: number): Uint8Array {
   const receivedAt = receivedAtOf(cursor)
   const kind = cursor.isCloudEvent ? ',"cloudevent":true' : ''
-  const end = `,"received_at":"${receivedAt}"${runAtField(cursor)}${kind}}`
+  const end = `,"received_at":"${receivedAt}"${runAtField(cursor)}${keyFromField(cursor)}${kind}}`
   return written(cursor, `{"position":${position}`, EVENT, PAYLOAD, end)
 }
 

@@ -27,6 +27,7 @@ import {
   IS_SHORT,
   IS_STRIPPED,
   joined,
+  KEY_RULE,
   KEY_SPACE_AT,
   openCommand,
   SALT_AT,
@@ -145,7 +146,9 @@ function withoutContent(
     (totals?.deferred ? DEFERRED_BYTES : 0)
   const event = new Uint8Array(size)
   const kind =
-    (bytes[start + KEY_SPACE_AT]! & ~HAS_RUN_AT) | IS_STRIPPED | (isBorrowed ? IS_BORROWED : 0)
+    (bytes[start + KEY_SPACE_AT]! & ~(HAS_RUN_AT | KEY_RULE)) |
+    IS_STRIPPED |
+    (isBorrowed ? IS_BORROWED : 0)
   writeEventHead(event, 0, size, kind | (isShort ? IS_SHORT : 0), [
     bytes.subarray(topicAt, eventIdAt),
     bytes.subarray(eventIdAt, sourceAt),

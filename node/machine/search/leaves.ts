@@ -38,7 +38,8 @@ export interface Leaf {
 }
 
 /** What an event shows although it is not in its stored bytes, apart from numbers and times. */
-const ADDED = 'position topic event_id timestamp source payload received_at cloudevent true'
+const ADDED =
+  'position topic event_id timestamp source payload received_at run_at key_from content cloudevent true'
 const LEVEL_NAMES = `${LEVELS} ${LEVELS.join().toUpperCase()}`
 
 /** No time or position has such a character, and no id that lacks a column. */

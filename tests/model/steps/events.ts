@@ -19,6 +19,27 @@ import { hasRoom, type Kinds, kind, oneOf, pattern, pick, picked, topic } from '
 
 export const EVENTS_MAX = 5_000
 
+/** Those of `draft` and of the hooks. They have no source and no time of their own. */
+const isPlain = ({ id, content }: Event): boolean => /^[ew]\d+$/.test(id) && content === 'kept'
+
+export const RESEND_STEPS: Kinds = {
+  /** The events keep their serial numbers, so a worker must get them with the keys that they had. */
+  resend: kind(
+    {},
+    (_, model, world) => {
+      const lost = model.shards.flatMap((shard) => shard.lost.splice(0)).filter(isPlain)
+      const drafts = lost.map(({ topic, id, payload }) => ({
+        topic,
+        id,
+        payload,
+        isCloudEvent: false,
+      }))
+      return publish(drafts, model, world)
+    },
+    (_, model) => hasRoom(null, model) && model.shards.some(({ lost }) => lost.some(isPlain)),
+  ),
+}
+
 export function draft(model: Model, topic: string, bytes = 0, id = `e${model.serial + 1}`): Draft {
   const payload = JSON.stringify({ mark: `<<${++model.serial}>>`, fill: 'x'.repeat(bytes) })
   return { topic, id, isCloudEvent: false, payload }

@@ -114,6 +114,6 @@ function shortened(value: Uint8Array, content: Map<string, Uint8Array>): Uint8Ar
 function withoutLoanMarks(value: Uint8Array): Uint8Array {
   const copy = Uint8Array.from(value)
   for (const cursor = openCommand(copy); cursor.next();)
-    copy[cursor.start + KEY_SPACE_AT]! &= ~IS_BORROWED
+    if (cursor.isBorrowed) copy[cursor.start + KEY_SPACE_AT]! &= ~IS_BORROWED
   return copy
 }

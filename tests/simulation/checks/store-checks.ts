@@ -145,7 +145,7 @@ export class DecidesAsTheModel implements Observer {
     while (cursor.next()) {
       const { bytes, start, topicAt, eventIdAt, sourceAt, timestampAt, seen } = cursor
       const text = (from: number, to: number) => Buffer.from(bytes.subarray(from, to)).toString()
-      const isCloudEvent = bytes[start + KEY_SPACE_AT] === KEY_SPACE_SOURCE
+      const isCloudEvent = (bytes[start + KEY_SPACE_AT]! & KEY_SPACE_SOURCE) !== 0
       const scope = isCloudEvent ? text(sourceAt, timestampAt) : text(topicAt, eventIdAt)
       const key = JSON.stringify([isCloudEvent, scope, text(eventIdAt, sourceAt)])
       const fingerprint = Buffer.from(bytes.subarray(start + 5, start + 21)).toString('hex')
