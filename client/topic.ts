@@ -110,8 +110,7 @@ export class Topic<Input, Output = Input> {
   work(options: TopicWorkOptions, handler: JobHandler<Output>): WorkerCalls {
     if (typeof options?.group !== 'string' || typeof handler !== 'function')
       throw new TypeError("work() needs a group and a handler: work({ group: 'mailer' }, handler)")
-    const exclusive = options.exclusive ?? true
-    return this.#client.work(this.#names, { ...options, exclusive }, async (job, context) =>
+    return this.#client.work(this.#names, options, async (job, context) =>
       handler(keyed({ ...job, payload: await this.#parse(job) }), context),
     )
   }

@@ -21,6 +21,7 @@ const NODES = /** @type {const} */ ([
 const SHARD = /** @type {const} */ (['N', 'only this shard (all shards that the command concerns)'])
 
 const CHANGE_ORDER = 'allow --order to differ from that of the existing group'
+const ALLOW_OVERLAP = 'create the group although one of this name has an overlapping topic'
 const FAIR = 'make the group fair: a free slot goes to the source with the fewest running messages'
 
 /** Of `search`, `count` and `tail`; see filters.ts. */
@@ -236,6 +237,7 @@ export const COMMANDS = /** @type {const} */ ({
         'topic or source: handle messages of the same topic or source in order (none)',
       ],
       'change-order': CHANGE_ORDER,
+      'allow-overlap': ALLOW_OVERLAP,
       fair: FAIR,
       concurrency: ['N', 'how many commands run at the same time (1)'],
       timeout: [
@@ -282,6 +284,7 @@ export const COMMANDS = /** @type {const} */ ({
         'topic or source: deliver messages of the same topic or source in order (none)',
       ],
       'change-order': CHANGE_ORDER,
+      'allow-overlap': ALLOW_OVERLAP,
       fair: FAIR,
       concurrency: ['N', 'how many requests at the same time (1)'],
       waits: [
@@ -338,8 +341,7 @@ export const COMMANDS = /** @type {const} */ ({
       'change-order': CHANGE_ORDER,
       fair: `with set-up, ${FAIR}`,
       'no-fair': 'with set-up: switch that off',
-      'allow-overlap':
-        'with set-up: create it although a group of this name has an overlapping topic',
+      'allow-overlap': `with set-up, ${ALLOW_OVERLAP}`,
       name: [
         'NAME',
         'with replay: its name; repeating it with the same name replays nothing twice',

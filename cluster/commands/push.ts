@@ -119,6 +119,7 @@ function groupOf(values: ValuesOf<'push'>): Partial<PushOptions> {
     ...(group !== undefined && { group }),
     ...(order !== undefined && { order }),
     changeOrder: values['change-order'],
+    allowOverlap: values['allow-overlap'],
     ...(values.fair && { fair: true }),
     ...(values['from-now'] && { start: 'now' }),
     ...(waits !== undefined && { retrySeconds: waits }),

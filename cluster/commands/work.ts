@@ -53,6 +53,7 @@ async function main(values: ValuesOf<'work'>): Promise<number> {
     ...(group !== undefined && { group }),
     ...(values.order !== undefined && { order }),
     changeOrder: values['change-order'],
+    allowOverlap: values['allow-overlap'],
     ...(values.fair && { fair: true }),
     ...(since !== undefined && { start: { since } }),
     concurrency: Math.min(concurrency, count),

@@ -72,7 +72,7 @@ const JOB_THEMES = [
   ...Array.from({ length: 6 }, () => []),
   ['schedule', 'schedule', 'timePasses', 'runNow', 'discard', 'work', 'forgetIds'],
   ['schedule', 'discard', 'replay', 'workAndFail', 'redrive', 'backup', 'restore'],
-  ['schedule', 'pause', 'rate', 'peek', 'work', 'replay'],
+  ['schedule', 'pause', 'rate', 'peek', 'work', 'replay', 'widen'],
   ['schedule', 'rule', 'timePasses', 'pause', 'workAndFail', 'discard', 'replay'],
 ]
 

@@ -84,6 +84,7 @@ if (globSync('client/contract/**/query.mjs', { cwd: root }).length === 0)
 if (!existsSync(path.join(root, 'client/sdk/queue'))) without.push(...Object.keys(JOB_STEPS))
 if (!existsSync(path.join(root, 'node/capabilities/hooks/split.ts')))
   without.push(...Object.keys(SPLIT_STEPS))
+if (!existsSync(path.join(root, 'node/front/ingest/key-rules.ts'))) without.push('resend', 'widen')
 const setting = {
   checkout: await bundled(root),
   patienceMs: 1_000 * patience,

@@ -262,7 +262,7 @@ def test_topics_share_the_slots_and_take_turns(stage):
 
 
 @libraries
-def test_a_wider_topic_is_refused_or_warned_of_but_a_longer_list_repeats_nothing(stage):
+def test_a_wider_topic_is_refused_but_a_longer_list_repeats_nothing(stage):
     pay = stage.topic
     stage.topic = f"{pay}.paid"
     first = stage.start()
@@ -270,20 +270,18 @@ def test_a_wider_topic_is_refused_or_warned_of_but_a_longer_list_repeats_nothing
     stage.reaches(paid, "done")
     first.terminate()
 
-    assert stage.start(topic=f"{pay}.*", exclusive=True).wait(PATIENCE_SECONDS) == 1
+    assert stage.start(topic=f"{pay}.*").wait(PATIENCE_SECONDS) == 1
     assert stage.start(topic=[f"{pay}.*", f"{pay}.paid"]).wait(PATIENCE_SECONDS) == 1
     assert f"a list of {pay}.paid" in stage.text
 
     stage.topic = f"{pay}.refunded"
-    stage.start(topic=[f"{pay}.paid", stage.topic], exclusive=True)
+    stage.start(topic=[f"{pay}.paid", stage.topic])
     [refunded] = stage.publish("return")
     stage.reaches(refunded, "done")
     assert stage.said("began") == [[paid], [refunded]]
 
-    told = len(stage.text)
-    stage.start(topic=f"{pay}.*")
+    stage.start(topic=f"{pay}.*", allow_overlap=True)
     until(lambda: len(stage.said("began")) == 4)
-    assert "overlaps" in stage.text[told:].split('["began"')[0]
 
 
 @all_workers

@@ -115,10 +115,11 @@ export const groupSettingsSchema = z
       description:
         'At most `count` deliveries in any span of `seconds`, over all workers and nodes of a shard. Null removes the limit.',
     }),
-    exclusive: z.boolean().optional().meta({
+    allow_overlap: z.boolean().optional().meta({
       description:
-        'Refuse to create the group if one of this name has an overlapping topic in this shard, because it would repeat the jobs of that one.',
+        'Create the group although one of this name has an overlapping topic in this shard. It repeats the jobs of that one.',
     }),
+    exclusive: z.boolean().optional().meta({ deprecated: true, description: 'It has no effect.' }),
     change_order: z.boolean().optional().meta({
       description:
         'Allow `order` to differ from that of the existing group. It holds for events that the group has not read yet.',
@@ -209,6 +210,21 @@ export const groupsAnswerSchema = z
       .meta({ description: 'With limit: how many groups match.' }),
   })
   .meta({ id: 'Groups' })
+
+const total = z.int().nonnegative()
+
+export const queueStatsSchema = z
+  .object({
+    groups: total,
+    ...{ scheduled: total, waiting: total, held: total, retrying: total },
+    ...{ dead: total, done: total, forgotten: total },
+    oldest_seconds: z.number().nonnegative().nullable().meta({
+      description: 'The highest of the groups. Null if no message waits.',
+    }),
+  })
+  .meta({ id: 'QueueStats', description: 'An event counts once in each group that has its topic.' })
+
+export type QueueStats = z.infer<typeof queueStatsSchema>
 
 export const groupRemovedSchema = z
   .object({

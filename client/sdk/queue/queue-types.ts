@@ -115,6 +115,7 @@ export const SET_UP_OPTIONS: Rules<SetUpOptions> = {
   start: WORK_OPTIONS.start,
   order: WORK_OPTIONS.order,
   changeOrder: flag,
+  allowOverlap: flag,
   exclusive: flag,
   perKey: WORK_OPTIONS.perKey,
   fair: flag,

@@ -20,7 +20,7 @@ import { Span } from '../call/span.ts'
 import type { Held, Renewal } from '../locks/leases.ts'
 import type { HowBack } from './failures.ts'
 import type { Home, WorkerParts } from './parts.ts'
-import { type GroupNames, type GroupSetup, readGroup, refuses, setUpGroup } from './set-up.ts'
+import { type GroupNames, readGroup, refuses, setUpGroup } from './set-up.ts'
 import type { Job } from './work-options.ts'
 
 /** After this time, the nodes may have been upgraded. */
@@ -54,7 +54,8 @@ export class Membership {
     const { options, stopping } = this.#parts
     return this.#until(stopping, async (span) => {
       await this.#connection.caller.checkShard(this.#names.topic, span)
-      await this.#setUp({ exclusive: true, ...options }, span)
+      await setUpGroup(this.#connection, this.#names, options, span)
+      this.#hasJoined = true
     })
   }
 
@@ -161,30 +162,6 @@ export class Membership {
     const group = await this.#look()
     if (typeof group === 'string') return group === 'removed'
     return group.paused || waitedMs > 1_000 * (group.rate?.seconds ?? Number.POSITIVE_INFINITY)
-  }
-
-  /** A worker that has not set `exclusive` asks for it too, so that it can warn. */
-  async #setUp(setup: GroupSetup, span: Span): Promise<void> {
-    const { options, reporter } = this.#parts
-    try {
-      await setUpGroup(this.#connection, this.#names, setup, span)
-      this.#hasJoined = true
-    } catch (error) {
-      if (error instanceof SekaliError && error.code === 'group_overlaps' && !options.exclusive) {
-        reporter.warn(`creates its group, although ${error.message}`)
-        return this.#setUp({ ...setup, exclusive: false }, span)
-      }
-      const isOldNode = refuses(error, 'exclusive') || refuses(error, 'change_order')
-      if (!isOldNode || !(setup.exclusive || setup.changeOrder)) throw error
-      if (options.exclusive || options.changeOrder)
-        reporter.warn(
-          'can neither check for overlapping groups nor change an order until the nodes are upgraded',
-        )
-      // Without settings, the first poll creates the group. These nodes are slow to change one over many topics.
-      const { start, order, perKey, fair, maxDeliveries, retrySeconds } = setup
-      if ((start ?? order ?? perKey ?? fair ?? maxDeliveries ?? retrySeconds) === undefined) return
-      await this.#setUp({ ...setup, exclusive: false, changeOrder: false }, span)
-    }
   }
 
   /** Waits out any outage. */

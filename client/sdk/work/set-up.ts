@@ -20,6 +20,7 @@ export interface GroupSetup
     | 'start'
     | 'order'
     | 'changeOrder'
+    | 'allowOverlap'
     | 'exclusive'
     | 'perKey'
     | 'fair'
@@ -51,7 +52,8 @@ export async function setUpGroup(
       rate,
       // Nodes before 0.7 refuse these three.
       change_order: setup.changeOrder || undefined,
-      exclusive: setup.exclusive || undefined,
+      // During an upgrade, a node of 0.8 refuses an overlap only if it is asked to.
+      ...(setup.allowOverlap ? { allow_overlap: true } : { exclusive: true }),
       create_group: setup.createsGroup,
     }
     try {

@@ -39,10 +39,9 @@ export interface WorkOptions {
   readonly order?: WorkOrder
   /** Allows `order` to differ from that of the existing group, which keeps its progress. */
   readonly changeOrder?: boolean
-  /**
-   * Refuses to create the group if one of this name has an overlapping topic, because it would repeat
-   * the jobs of that one. By default, a worker only warns, unless it is that of a typed topic.
-   */
+  /** Creates the group although one of this name has an overlapping topic. It repeats the jobs of that one. */
+  readonly allowOverlap?: boolean
+  /** @deprecated It has no effect: an overlap is refused unless `allowOverlap` is set. */
   readonly exclusive?: boolean
   /** With an order: how many messages of one topic or source may be worked on at the same time. */
   readonly perKey?: number
@@ -88,6 +87,7 @@ export const WORK_OPTIONS: Rules<WorkOptions> = {
   }),
   order: oneOf(WORK_ORDERS),
   changeOrder: flag,
+  allowOverlap: flag,
   exclusive: flag,
   perKey: whole(1, PER_KEY_MAX),
   fair: flag,

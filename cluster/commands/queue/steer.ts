@@ -26,13 +26,8 @@ export async function setUp({ sekali, print }: ShardCall, request: QueueRequest)
   const group = sekali.queue.group(topic!, name)
   // A misspelt name must not create a group, in place of changing one.
   if (changeOrder || request['no-fair']) await group.info()
-  const exclusive = !request['allow-overlap']
-  await group
-    .setUp({ ...(order && { order }), ...fairness, changeOrder, exclusive })
-    .catch((error) => {
-      if (error.code !== 'group_overlaps') throw error
-      throw new CommandError(`${error.message}. To create it all the same, add --allow-overlap`)
-    })
+  const allowOverlap = request['allow-overlap']
+  await group.setUp({ ...(order && { order }), ...fairness, changeOrder, allowOverlap })
   const facts = [
     `${name} of ${topic} is set up`,
     order && `with the order ${order}`,

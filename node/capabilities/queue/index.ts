@@ -15,7 +15,7 @@ import { Sweep } from './local/sweep.ts'
 import { QUEUE_BYTES_MAX } from './replicated/limits.ts'
 import { namesPositions, quotes } from './replicated/ops.ts'
 import { QueueMachine } from './replicated/queue-machine.ts'
-import { groupRoutes } from './routes/group-routes.ts'
+import { groupRoutes, statsRoutes } from './routes/group-routes.ts'
 import { queueMetrics } from './routes/metrics.ts'
 import { workerRoutes } from './routes/routes.ts'
 import { stateRoutes } from './routes/state-routes.ts'
@@ -68,6 +68,7 @@ export const queue: Capability & Replicated = {
     return {
       routes: new Hono<Env>()
         .route('/', groupRoutes(api))
+        .route('/', statsRoutes(api))
         .route('/', workerRoutes(api))
         .route('/', steeringRoutes(api))
         .route('/', stateRoutes(api)),

@@ -7,6 +7,7 @@ export const SPARED_JOBS_LOG_FORMAT = 11
 export const RULES_WITHIN_LOG_FORMAT = 11
 export const DISCARDS_LOG_FORMAT = 11
 export const KEYS_LOG_FORMAT = 11
+export const OVERLAPS_LOG_FORMAT = 11
 
 /**
  * Add 1 if your change writes something that the last release cannot read (see README.md).
@@ -14,6 +15,6 @@ export const KEYS_LOG_FORMAT = 11
  * - 11: rules of retention spare the jobs that a group has yet to run.
  *   A list of rules can replace only those within some patterns.
  *   Groups of the queue remember their discards, and a discard can name the states that it expects.
- *   An event says what its key is made of.
+ *   An event says what its key is made of. A new group may overlap one of its name only if its op says so.
  */
 export const NEWEST_LOG_FORMAT: number = 11

@@ -68,6 +68,17 @@ async function refused(call: Promise<unknown>, code: string): Promise<void> {
 }
 
 export const JOB_STEPS: Kinds = {
+  /** A deploy changes the pattern of a worker. The new one stays in the same shard. */
+  widen: kind(
+    { pattern: oneOf('a.**', 'b.y') },
+    async ({ pattern }, model, world) => {
+      await opened(pattern, model, world)
+      const edited = world.sekali.queue.group(`${pattern[0]}.*`, GROUPS[pattern])
+      await refused(edited.setUp(), 'group_overlaps')
+    },
+    hasRoom,
+  ),
+
   /** Half a day lies between a time and each step, so no event falls due during a check. */
   schedule: kind(
     {

@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import Any
 
 from ._cluster import Cluster
-from ._errors import InvalidRequest, SekaliError, log, meaning_of
+from ._errors import InvalidRequest, SekaliError, meaning_of
 from ._lease import Lease
 from ._message import Message
 from ._overlapping import hedged
@@ -19,9 +19,8 @@ from ._results import acknowledge, conflict_of, result_events
 from ._router import Router
 from ._settings import CLEAN_UP_SECONDS
 from ._span import Span
-from ._steering import explained
 from ._wire import plain
-from ._work_options import WorkSettings
+from ._work_options import WorkSettings, with_overlap_check
 
 # After this time, the nodes may have been upgraded.
 OLD_NODE_SECONDS = 60
@@ -29,8 +28,6 @@ OLD_NODE_SECONDS = 60
 OLD_NODE_POLL_SECONDS = 0.25
 # For a request without which the worker can go on.
 OPTIONAL_SECONDS = 1
-# Nodes before 0.7 refuse them.
-NEW_SETTINGS = ("exclusive", "change_order")
 
 
 class Membership:
@@ -47,8 +44,9 @@ class Membership:
     async def join(self) -> None:
         span = self.reporter.span(self.settings.is_stopping)
         try:
-            settings = {"exclusive": True} | self.settings.of_group
-            await self._set_up(await self._cluster(span), settings, span)
+            body = self._names | with_overlap_check(self.settings.of_group)
+            await (await self._cluster(span)).call("PUT /queue/groups", body, span=span)
+            self._has_joined = True
         except SekaliError:
             if not self.settings.is_stopping():
                 raise
@@ -114,25 +112,6 @@ class Membership:
                 await self.reporter.error(SekaliError("upgrading", detail), message)
             elif error.code not in ("not_held", "closed") and meaning_of(error) != "outage":
                 await self.reporter.error(error, None)
-
-    async def _set_up(self, cluster: Cluster, settings: dict[str, Any], span: Span) -> None:
-        """A worker that has not set `exclusive` asks for it too, so that it can warn."""
-        given = self.settings.of_group
-        try:
-            await cluster.call("PUT /queue/groups", self._names | settings, span=span)
-            self._has_joined = True
-        except SekaliError as error:
-            if error.code == "group_overlaps" and not given.get("exclusive"):
-                log.warning("%s creates its group, although %s", self.reporter.name, error)
-                return await self._set_up(cluster, settings | {"exclusive": False}, span)
-            if error.facts.get("field") not in settings.keys() & NEW_SETTINGS:
-                raise explained(error) from None
-            if any(map(given.get, NEW_SETTINGS)):
-                text = "%s can neither check for overlapping groups nor change an order until the "
-                log.warning(text + "nodes are upgraded", self.reporter.name)
-            # Without settings, the first poll creates the group.
-            if old := {name: settings[name] for name in settings.keys() - NEW_SETTINGS}:
-                await self._set_up(cluster, old, span)
 
     async def _cluster(self, span: Span) -> Cluster:
         return await self._router.cluster_of(self._names["topic"], span)

@@ -27,6 +27,7 @@ from ._settings import in_range
 from ._sources import SOURCES_LIMIT_DEFAULT, discard_source, expected_states, sum_of_shards
 from ._steering import POSITIONS_MAX, in_each, steer
 from ._wire import plain, seconds_of
+from ._work_options import with_overlap_check
 
 if TYPE_CHECKING:
     from typing import Unpack
@@ -67,14 +68,15 @@ class AsyncConsumerGroup:
         """Creates the group, or changes the settings that you give."""
         if unknown := settings.keys() - SetUpOptions.__annotations__.keys():
             raise TypeError(f"unexpected keyword argument {min(unknown)!r}")
-        if not isinstance(settings.get("fair"), bool | None):
-            raise TypeError("fair must be True or False")
+        for name in ("fair", "allow_overlap"):
+            if not isinstance(settings.get(name), bool | None):
+                raise TypeError(f"{name} must be True or False")
         start = settings.get("start")
         if isinstance(start, int) and start > 0 and len(await self._clusters()) > 1:
             raise ShardError("spans_shards", "start is a position, which belongs to one shard")
         # The rate is the one setting for which None has a meaning.
         given = {name: one for name, one in settings.items() if one is not None or name == "rate"}
-        await self._change(given, creates=True)
+        await self._change(with_overlap_check(given), creates=True)
 
     async def info(self) -> list[GroupInfo]:
         """Its settings and counts: one item for each shard that has the group."""

@@ -20,8 +20,10 @@ class GroupSettings(TypedDict, total=False):
     retry_seconds: Sequence[int]
     change_order: bool
     """Allows `order` to differ from that of the existing group, which keeps its progress."""
+    allow_overlap: bool
+    """Creates the group although one of this name has an overlapping topic."""
     exclusive: bool
-    """Refuses to create the group if one of this name has an overlapping topic."""
+    """Deprecated, and without effect: an overlap is refused unless `allow_overlap` is set."""
 
 
 class Rate(TypedDict):

@@ -151,4 +151,4 @@ class AsyncTopic(_Typed[P]):
 def _of_worker(group: str, options: WorkerOptions) -> dict[str, Any]:
     if not isinstance(group, str):
         raise TypeError("group must be a str")
-    return {"exclusive": True, **without_none(**options), "group": group}
+    return {**without_none(**options), "group": group}

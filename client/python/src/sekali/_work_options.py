@@ -1,7 +1,7 @@
 """What a program gives to `work`."""
 
 import math
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from datetime import timedelta
 from itertools import combinations, zip_longest
 from typing import Any, Protocol
@@ -53,7 +53,7 @@ class WorkSettings:
     ) -> None:
         if unknown := of_group.keys() - GroupSettings.__annotations__.keys():
             raise TypeError(f"unexpected keyword argument {min(unknown)!r}")
-        for name in ("exclusive", "change_order", "fair"):
+        for name in ("allow_overlap", "exclusive", "change_order", "fair"):
             if not isinstance(of_group.get(name, False), bool):
                 raise TypeError(f"{name} must be True or False")
         if not (on_error is None or callable(on_error)):
@@ -75,6 +75,12 @@ class WorkSettings:
         if self._stop is not None and self._stop.is_set():
             self.is_ending = True
         return self.is_ending
+
+
+def with_overlap_check(settings: Mapping[str, object]) -> dict[str, object]:
+    """During an upgrade, a node of 0.8 refuses an overlap only if it is asked to."""
+    others = {name: one for name, one in settings.items() if name != "allow_overlap"}
+    return others | {"allow_overlap" if settings.get("allow_overlap") else "exclusive": True}
 
 
 def checked_topics(given: Topics) -> list[str]:

@@ -1,7 +1,7 @@
 // The consumer groups of the queue: their records, and what they share.
 
 import { type OldRules, oldRulesOf } from '../../../legacy/replay-rules.ts'
-import { DISCARDS_LOG_FORMAT } from '../../../machine/formats/log-format.ts'
+import { DISCARDS_LOG_FORMAT, OVERLAPS_LOG_FORMAT } from '../../../machine/formats/log-format.ts'
 import { placeAfter, SCHEDULE_START } from '../../../machine/formats/schedule-keys.ts'
 import { limitReached, type Records, Refusal } from '../../../machine/records/contract.ts'
 import {
@@ -29,6 +29,7 @@ import { Group } from './group.ts'
 import { keyingOf } from './keys.ts'
 import { CHANGED_PER_ENTRY_MAX, GROUPS_MAX, WAITING_BUNDLE_MAX } from './limits.ts'
 import { DEFAULTS, type GroupNumber, type Point, type SetUp } from './ops.ts'
+import { overlapOf } from './overlap.ts'
 import { Replays } from './replays.ts'
 import { hasTooManyDead, parkingRoomOf, type Room, roomOf } from './room.ts'
 
@@ -119,6 +120,8 @@ export class Groups {
       return { group: known.number }
     }
     if (op.mustExist) return new Refusal('group_not_found', 'the group was removed')
+    const overlap = this.records.format >= OVERLAPS_LOG_FORMAT ? overlapOf(op, this.all) : null
+    if (overlap !== null) return new Refusal('group_overlaps', overlap, { field: 'topic' })
     if (this.#byName.size >= GROUPS_MAX)
       return limitReached('groupsMax', GROUPS_MAX, 'remove a group with DELETE /queue/groups')
     const begins = { start: start ?? ('first' as const), frontier: after }

@@ -72,6 +72,8 @@ export interface SetUp {
   readonly dueToMs?: number | undefined
   readonly settings: Partial<Settings>
   readonly changesOrder?: true
+  /** Older log formats ignore it, and allow any overlap. */
+  readonly allowsOverlap?: true
   /** It lacks the counts that a new group needs. */
   readonly mustExist?: true
 }

@@ -1,5 +1,5 @@
-// The HTTP routes for groups of workers. They create, change and remove groups, and list groups and
-// dead messages.
+// The HTTP routes for groups of workers. They create, change and remove groups, and list groups, their
+// totals and dead messages.
 
 import { Hono } from 'hono'
 import {
@@ -13,6 +13,8 @@ import {
   groupSettingsSchema,
   groupsAnswerSchema,
   groupsQuerySchema,
+  type QueueStats,
+  queueStatsSchema,
 } from '../../../../client/contract/api/queue.ts'
 import { SekaliError } from '../../../../client/errors.ts'
 import { Audit } from '../../../front/access/audit.ts'
@@ -34,9 +36,8 @@ import { positionFor, recordedStart, shownStart } from './start.ts'
 export function groupRoutes(api: QueueApi) {
   const { service } = api
   const figures = async (group: Group, caller: Caller) => {
-    await api.sweep.catchUp(group)
     const rights = caller.may('work', group.record.topic) ? {} : { read_only: true as const }
-    return { ...settingsOf(group), ...(await api.figures.of(group)), ...rights }
+    return { ...(await figuresOf(api, group)), ...rights }
   }
   return new Hono<Env>()
     .put(
@@ -84,6 +85,7 @@ export function groupRoutes(api: QueueApi) {
           after,
           dueToMs,
           settings,
+          ...(asked.allow_overlap && { allowsOverlap: true as const }),
         }
         const group = await setUpGroup(api, op, asked, c.get('guard'), () => isGone(c))
         return c.json({ ...settingsOf(group), ...(await api.figures.promptly(group)) })
@@ -185,6 +187,48 @@ export function groupRoutes(api: QueueApi) {
         return c.json({ status: 'ok', removed: group !== null })
       },
     )
+}
+
+/** The totals of the groups that the caller may list. */
+export function statsRoutes(api: QueueApi) {
+  return new Hono<Env>().get(
+    '/queue/stats',
+    route('token', {
+      id: 'getQueueStats',
+      summary: 'The totals of the queue',
+      description: 'The sums over the groups that GET /queue/groups lists for you, in this shard.',
+      answer: queueStatsSchema,
+      problems: ['no_leader', 'behind', 'forbidden'],
+    }),
+    async (c) => {
+      const maySee = visibleTo(c.get('caller'), undefined)
+      await api.service.catchUp()
+      const groups = [...api.service.machine.groups].filter(({ record }) => maySee(record.topic))
+      return c.json(totalsOf(await Promise.all(groups.map((group) => figuresOf(api, group)))))
+    },
+  )
+}
+
+function totalsOf(groups: readonly GroupFigures[]): QueueStats {
+  const sumOf = (name: Exclude<keyof QueueStats, 'groups' | 'oldest_seconds'>): number =>
+    groups.reduce((sum, group) => sum + (group[name] ?? 0), 0)
+  const ages = groups.flatMap(({ oldest_seconds }) => oldest_seconds ?? [])
+  return {
+    groups: groups.length,
+    scheduled: sumOf('scheduled'),
+    waiting: sumOf('waiting'),
+    held: sumOf('held'),
+    retrying: sumOf('retrying'),
+    dead: sumOf('dead'),
+    done: sumOf('done'),
+    forgotten: sumOf('forgotten'),
+    oldest_seconds: ages.length === 0 ? null : Math.max(...ages),
+  }
+}
+
+async function figuresOf({ sweep, figures }: QueueApi, group: Group) {
+  await sweep.catchUp(group)
+  return { ...settingsOf(group), ...(await figures.of(group)) }
 }
 
 function settingsOf({ record }: Group): Omit<GroupsAnswer['groups'][number], keyof GroupFigures> {

@@ -76,7 +76,14 @@ export function workerRoutes(api: QueueApi) {
           'time that it is done, another one gets it.',
         body: jsonOf(consumeRequestSchema, { topic: 'orders', visibility_timeout_sec: 10 }),
         answer: consumeAnswerSchema,
-        problems: [...READS_JSON, 'invalid_request', ...WRITES, 'limit_reached', 'group_not_found'],
+        problems: [
+          ...READS_JSON,
+          'invalid_request',
+          ...WRITES,
+          'limit_reached',
+          'group_not_found',
+          'group_overlaps',
+        ],
       }),
       hot((request) => consume(api, request)),
     )

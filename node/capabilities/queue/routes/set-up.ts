@@ -4,10 +4,10 @@
 import type { ConsumeRequest, GroupSettings } from '../../../../client/contract/api/queue.ts'
 import { SekaliError } from '../../../../client/errors.ts'
 import type { Guard } from '../../../front/http/env.ts'
-import { TopicPattern } from '../../../util/topic-pattern.ts'
 import type { QueueApi } from '../local/queue-service.ts'
 import type { Group } from '../replicated/group.ts'
 import type { SetUp } from '../replicated/ops.ts'
+import { overlapOf } from '../replicated/overlap.ts'
 
 type Uncounted = Omit<SetUp, 'type' | 'base'>
 
@@ -19,7 +19,7 @@ async function counted({ backlog }: QueueApi, op: Uncounted): Promise<Omit<SetUp
 export async function setUpGroup(
   api: QueueApi,
   asked: Uncounted,
-  how: Pick<GroupSettings, 'exclusive' | 'change_order' | 'create_group'>,
+  how: Pick<GroupSettings, 'change_order' | 'create_group'>,
   guard: Guard,
   isClientGone: () => Promise<boolean>,
 ): Promise<Group> {
@@ -48,18 +48,14 @@ export async function setUpGroup(
     }
   }
   if (how.create_group === false) throw missing(asked)
-  if (how.exclusive) refuseOverlap(api, asked)
+  refuseOverlap(api, asked)
   return propose(await counted(api, asked))
 }
 
-function refuseOverlap({ service }: QueueApi, { topic, group }: Uncounted): void {
-  const pattern = new TopicPattern(topic)
-  for (const { record } of service.machine.groups) {
-    if (record.group !== group || record.topic === topic) continue
-    if (!pattern.overlaps(new TopicPattern(record.topic))) continue
-    const detail = `the topic ${topic} overlaps ${record.topic}, for which the group ${group} already exists. A new group repeats the jobs that the existing one has finished or cancelled. To add topics, give the worker a list of ${record.topic} and new ones that it does not cover. To drop topics, keep ${record.topic} and let the handler skip them. To begin anew, choose another group name, or remove the old group with DELETE /queue/groups`
-    throw new SekaliError('group_overlaps', detail, { field: 'topic' })
-  }
+/** The state machine refuses an overlap, too, but not during an upgrade, and only at the price of a log entry. */
+function refuseOverlap({ service }: QueueApi, op: Uncounted): void {
+  const detail = overlapOf(op, service.machine.groups)
+  if (detail !== null) throw new SekaliError('group_overlaps', detail, { field: 'topic' })
 }
 
 function missing({ topic, group }: Pick<SetUp, 'topic' | 'group'>): SekaliError {
@@ -76,5 +72,7 @@ export async function groupFor(
   const known = await api.service.find(topic, group)
   if (known === null && create_group === false) throw missing({ topic, group })
   if (known !== null) return known
-  return api.service.setUp(await counted(api, { topic, group, after: 0, settings: {} }), guard)
+  const op = { topic, group, after: 0, settings: {} }
+  refuseOverlap(api, op)
+  return api.service.setUp(await counted(api, op), guard)
 }

@@ -2,8 +2,11 @@
 
 import { beforeEach, expect, test } from 'vitest'
 import { patternFault, patternsOverlap } from '../../../../client/contract/api/topic.ts'
+import { OVERLAPS_LOG_FORMAT } from '../../../../node/machine/formats/log-format.ts'
 import { TopicPattern } from '../../../../node/util/topic-pattern.ts'
-import { type jobsOf, oneInEachState, startJobs } from './jobs.ts'
+import { startNode, startNodes } from '../../harness.ts'
+import { useNewestFormat } from '../retention/tools.ts'
+import { jobsOf, oneInEachState, startJobs } from './jobs.ts'
 
 let jobs: ReturnType<typeof jobsOf>
 
@@ -13,21 +16,67 @@ beforeEach(async () => {
 
 const refusal = async (settings) => (await jobs.queue('groups', settings, 'PUT')).body
 
-test('an exclusive group is not created beside one of its name with an overlapping topic', async () => {
+const topicsOfGroups = async (node = jobs.node) =>
+  (await node.request('/queue/groups')).body.groups.map(({ topic }) => topic)
+
+test('a group is not created beside one of its name with an overlapping topic', async () => {
   await jobs.setUp({ topic: 'pay.paid' })
   const { length } = jobs.node.sequencer.entries
 
-  expect(await refusal({ topic: 'pay.*', exclusive: true })).toMatchObject({
-    status: 409,
-    code: 'group_overlaps',
-    detail: expect.stringContaining('a list of pay.paid'),
-  })
-  expect(jobs.node.sequencer.entries).toHaveLength(length)
+  const answers = [
+    await refusal({ topic: 'pay.*' }),
+    await refusal({ topic: 'pay.*', exclusive: false }),
+    (await jobs.queue('consume', { topic: '**' })).body,
+  ]
 
-  await jobs.setUp({ topic: 'pay.refunded', exclusive: true })
-  await jobs.setUp({ topic: 'pay.*', group: 'audit', exclusive: true })
-  await jobs.setUp({ topic: 'pay.*' })
-  await jobs.setUp({ topic: 'pay.*', exclusive: true })
+  const detail = expect.stringContaining('a list of pay.paid')
+  expect(answers).toMatchObject(Array(3).fill({ status: 409, code: 'group_overlaps', detail }))
+  expect(jobs.node.sequencer.entries).toHaveLength(length)
+  await jobs.setUp({ topic: 'pay.refunded' })
+  await jobs.setUp({ topic: 'pay.*', group: 'audit' })
+})
+
+test('groups that overlap on purpose go on like any other, and a removed one is in no way', async () => {
+  await jobs.setUp({ topic: 'pay.paid' })
+
+  await jobs.setUp({ topic: 'pay.*', allow_overlap: true })
+
+  for (const topic of ['pay.paid', 'pay.*']) {
+    await jobs.setUp({ topic, max_deliveries: 2 })
+    await jobs.take({ topic })
+    await jobs.node.request(`/queue/groups?topic=${topic}`, { method: 'DELETE' })
+  }
+  await jobs.setUp({ topic: 'pay.**' })
+  expect(await topicsOfGroups()).toEqual(['pay.**'])
+})
+
+test('of two overlapping groups that are created at once, one is refused', async () => {
+  const nodes = await startNodes(2)
+  await useNewestFormat(nodes)
+  const { length } = nodes[0].sequencer.entries
+
+  const replies = await Promise.all([
+    jobsOf(nodes[0]).queue('groups', { topic: 'pay.paid' }, 'PUT'),
+    jobsOf(nodes[1]).queue('consume', { topic: 'pay.*' }),
+  ])
+
+  expect(replies.map(({ body }) => body.code).sort()).toEqual(['group_overlaps', undefined])
+  // Both have passed the check of their node.
+  expect(nodes[0].sequencer.entries.length - length).toBeGreaterThanOrEqual(2)
+  for (const node of nodes) expect(await topicsOfGroups(node)).toHaveLength(1)
+})
+
+test('during an upgrade, a node refuses an overlap, but applies that of an older node', async () => {
+  const old = jobsOf(await startNode({ logFormatMax: OVERLAPS_LOG_FORMAT - 1 }))
+  await useNewestFormat([old.node])
+  await old.setUp({ topic: 'pay.paid' })
+  const op = { type: 'setUp', topic: 'pay.*', group: 'default', after: 0, settings: {} }
+
+  expect((await old.queue('groups', { topic: 'pay.*' }, 'PUT')).body.code).toBe('group_overlaps')
+  await old.node.backend.request([['queue', op]], Number.POSITIVE_INFINITY)
+  await old.setUp({ topic: 'pay.**', allow_overlap: true })
+
+  expect(await topicsOfGroups(old.node)).toEqual(['pay.paid', 'pay.*', 'pay.**'])
 })
 
 test('a change of order keeps progress, schedule, cancellations and dead letters', async () => {

@@ -50,6 +50,7 @@ const TAKES_EITHER = {
   'GET /queue/messages': ['read', 'work'],
   'GET /queue/reasons': ['work'],
   'GET /queue/sources': ['read', 'work'],
+  'GET /queue/stats': ['read', 'work', 'observe'],
 }
 
 /** The status for a client, by name; null: without a token. */
