@@ -119,7 +119,7 @@ test('a replay undoes a discard only on request, and runs no cancelled job befor
 
 test('two groups of one name are told apart by their patterns', async () => {
   const { jobs, queue } = await start()
-  for (const topic of ['*', '**']) await jobs.work({ topic, group: 'g' })
+  for (const topic of ['*', '**']) await jobs.setUp({ topic, group: 'g', allow_overlap: true })
   await jobs.publish({ one: {} })
 
   expect(await queue('discard jobs one --group g')).toMatch(/g of \*, g of \*\*.*exit 1/s)
