@@ -274,7 +274,8 @@ export class Backend implements Api {
     const turnMs = ops.length > 0 ? null : this.throttle.turnOf(batch.count, deadlineMs)
     if (turnMs !== null) await this.#waiters.until(turnMs, () => this.#stopping)
     if (batch.hasTimes) await this.#stampRunTimes(batch, deadlineMs)
-    if (this.#options.records.format < KEYS_LOG_FORMAT) this.#keepOldKeys(batch)
+    if (this.#hasOldKeys && !this.#readiness.hasEverCaughtUp) await this.#learnFormat(deadlineMs)
+    if (this.#hasOldKeys) this.#keepOldKeys(batch)
     const needsLook = batch.rounded !== undefined && !this.#replica.rebuilding
     const events = needsLook ? await withFirstFingerprints(batch, this.events) : batch
     const { answers, outcome } = await (mayBeScattered(events)
@@ -284,6 +285,17 @@ export class Backend implements Api {
         })
       : this.#ask(ops, events, deadlineMs))
     return { answers, outcome: outcome! }
+  }
+
+  get #hasOldKeys(): boolean {
+    return this.#options.records.format < KEYS_LOG_FORMAT
+  }
+
+  /** A node with an empty disk begins at the first log format, whichever its cluster has. */
+  async #learnFormat(deadlineMs: number): Promise<void> {
+    if (this.#readiness.writeRefusal(true) === null && (await this.linearize(deadlineMs))) return
+    const detail = 'this node is new, and has not caught up with a leader; nothing is stored'
+    throw this.#readiness.writeRefusal(true) ?? new SekaliError('no_leader', detail)
   }
 
   /** A node of the last release may still run, or return, and it knows only one rule. An import must wait. */

@@ -80,6 +80,11 @@ export class Readiness {
     if (!this.#hasEverCaughtUp) this.#catchUpIfDue()
   }
 
+  /** False from a start with an empty disk until the node has caught up. */
+  get hasEverCaughtUp(): boolean {
+    return this.#hasEverCaughtUp
+  }
+
   /** A peer that may belong to another cluster says that this node was removed. */
   doubtMembership(by: string): void {
     if (!this.#isLed(this.#replica.glance())) this.#removedBy = by

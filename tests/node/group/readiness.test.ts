@@ -134,10 +134,12 @@ describe('a node that began with an empty disk', () => {
   test('lets a read wait for a moment when it has a leader', async () => {
     const [first, node] = await startNodes(3, { onFirstCatchUp: () => {}, readyLagEntriesMax: 9 })
     node.replica.pauseApply()
-    const published = first.publish(EVENT)
+    const op = { type: 'setUp', topic: 'a', group: 'g', after: 0, settings: {} }
+    const written = first.backend.request([['queue', op]], Number.POSITIVE_INFINITY)
     await turnsUntil(() => first.backend.pending > 0)
     node.sequencer.heal()
-    await published
+    await written
+    await first.publish(EVENT)
     const read = async (then) => {
       const reply = node.request(`/events/${EVENT.topic}/${EVENT.event_id}`)
       await turnsUntil(() => node.backend.waiting > 0)

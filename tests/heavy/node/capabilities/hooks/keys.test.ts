@@ -4,7 +4,13 @@ import { createHmac } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { KEYS_LOG_FORMAT } from '../../../../../node/machine/formats/log-format.ts'
 import { send } from '../../../../node/capabilities/retention/tools.ts'
-import { reachNewestFormat, startNode, type TestNode } from '../../../../node/harness.ts'
+import {
+  reachNewestFormat,
+  startNode,
+  startNodes,
+  type TestNode,
+  turnsUntil,
+} from '../../../../node/harness.ts'
 import { hooksOf, SECRET } from './inbox.ts'
 
 /** `attempt` is 0 for the first delivery. */
@@ -163,6 +169,25 @@ test('while the last release may return, keys are as it computes them, and an im
   expect(imported.body.code).toBe('upgrading')
   const { events } = (await node.request('/events')).body
   expect(events).toEqual([expect.not.objectContaining({ key_from: expect.anything() })])
+})
+
+test('a node with an empty disk learns the log format before it stores an event', async () => {
+  const [first, node] = await startNodes(2, { onFirstCatchUp: () => {} })
+  node.replica.pauseApply()
+  // With an entry to apply, it cannot catch up.
+  const op = { type: 'setUp', topic: 'a', group: 'g', after: 0, settings: {} }
+  const written = first.backend.request([['queue', op]], Number.POSITIVE_INFINITY)
+  await new Promise((resolve) => setImmediate(resolve))
+  first.sequencer.heal()
+  await written
+  await reachNewestFormat(first)
+
+  const published = node.publish(ORDER)
+  await turnsUntil(() => node.backend.waiting > 0)
+  node.replica.resumeApply()
+
+  expect((await published).status).toBe(200)
+  expect((await first.request('/events')).body.events).toMatchObject([{ key_from: 'content' }])
 })
 
 test.each(['"all"', '""', '7', `"${'A'.repeat(32)}"`, '"id","key_from":"id"'])(
