@@ -50,7 +50,7 @@ function read(body: Uint8Array | string, encoding: Encoding, more: Partial<LogsO
   // The reader of POST /publish must take each event, and write the same bytes, fingerprint included.
   const lines = events.map(
     ({ id, payload, ...names }) =>
-      `${JSON.stringify({ ...names, event_id: id }).slice(0, -1)},"payload":${payload}}`,
+      `${JSON.stringify({ ...names, event_id: id, key_from: 'id' }).slice(0, -1)},"payload":${payload}}`,
   )
   if (lines.length > 0) {
     const options = { format: 'ndjson', limits: REQUEST_LIMITS, receivedAtMs: 0 } as const
