@@ -71,7 +71,7 @@ describe('golden bytes: a change of them is a new version', () => {
     ['timestamp', '323032362d30312d30315430303a30303a30305a'],
     ['payload', '7b2262223a5b312e352c6e756c6c5d2c2261223a2278227d'],
     ['size', '00000038'],
-    ['key space', '00'],
+    ['key space, and a key without the timestamp', '08'],
     ['fingerprint', 'bf708965fb9364c765ce3486d84f3db2'],
     ['lengths', '0001', '0001', '0000', '18'],
     ['topic', '61'],
@@ -104,7 +104,7 @@ describe('golden bytes: a change of them is a new version', () => {
     ).toBe(
       [
         ...['01', '000000000001', SALT.toString('hex'), '00000002'],
-        ...['00000082', '01', fingerprint, '0003', '0001', '0002', '18'],
+        ...['00000082', '09', fingerprint, '0003', '0001', '0002', '18'],
         ...['612e62', '31', '2f73', Buffer.from('1970-01-01T00:00:00.000Z').toString('hex')],
         Buffer.from(text).toString('hex'),
         ...golden.slice(13).flatMap(([, ...hex]) => hex),
