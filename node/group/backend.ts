@@ -14,9 +14,8 @@ import type {
   Snapshot,
   Standing,
 } from '../front/api.ts'
-import { setKeyRule } from '../front/ingest/key-rules.ts'
 import { withFirstFingerprints } from '../legacy/first-fingerprints.ts'
-import { type EncodedEvents, KEY_FROM_ALL } from '../machine/formats/command.ts'
+import type { EncodedEvents } from '../machine/formats/command.ts'
 import { KEYS_LOG_FORMAT, OLDEST_SERVED_LOG_FORMAT } from '../machine/formats/log-format.ts'
 import type { EntryOutcome, EntryResult } from '../machine/formats/results.ts'
 import type { EventReader, StoreStats } from '../machine/queries/types.ts'
@@ -67,7 +66,10 @@ export type Consensus = Pick<
 const OWN_REQUEST_MS = 5_000
 
 export interface BackendOptions
-  extends Omit<RequestQueueOptions, 'proposer' | 'waiters' | 'clock' | 'isServed' | 'obstacle'>,
+  extends Omit<
+      RequestQueueOptions,
+      'proposer' | 'waiters' | 'clock' | 'isServed' | 'hasOldKeys' | 'obstacle'
+    >,
     Omit<QuorumClockOptions, 'voters'>,
     Omit<FormatUpgradeOptions, 'propose' | 'members'>,
     Omit<PreferredLeaderOptions, 'staying'>,
@@ -145,6 +147,7 @@ export class Backend implements Api {
     this.#requests = new RequestQueue({
       ...{ ...options, proposer, clock, waiters: this.#waiters },
       isServed: () => this.formats.isServed,
+      hasOldKeys: () => this.#hasOldKeys,
       obstacle: () => this.#oldFormatRefusal(),
     })
     const propose = (data: Uint8Array) => replica.propose(data).done
@@ -275,7 +278,9 @@ export class Backend implements Api {
     if (turnMs !== null) await this.#waiters.until(turnMs, () => this.#stopping)
     if (batch.hasTimes) await this.#stampRunTimes(batch, deadlineMs)
     if (this.#hasOldKeys && !this.#readiness.hasEverCaughtUp) await this.#learnFormat(deadlineMs)
-    if (this.#hasOldKeys) this.#keepOldKeys(batch)
+    // An import would lose its keys.
+    if (this.#hasOldKeys && batch.hasKeyFrom)
+      throw this.#readiness.writeRefusal(true) ?? this.formats.refusal([], KEYS_LOG_FORMAT)
     const needsLook = batch.rounded !== undefined && !this.#replica.rebuilding
     const events = needsLook ? await withFirstFingerprints(batch, this.events) : batch
     const { answers, outcome } = await (mayBeScattered(events)
@@ -296,13 +301,6 @@ export class Backend implements Api {
     if (this.#readiness.writeRefusal(true) === null && (await this.linearize(deadlineMs))) return
     const detail = 'this node is new, and has not caught up with a leader; nothing is stored'
     throw this.#readiness.writeRefusal(true) ?? new SekaliError('no_leader', detail)
-  }
-
-  /** A node of the last release may still run, or return, and it knows only one rule. An import must wait. */
-  #keepOldKeys(batch: EncodedEvents): void {
-    if (batch.hasKeyFrom)
-      throw this.#readiness.writeRefusal(true) ?? this.formats.refusal([], KEYS_LOG_FORMAT)
-    setKeyRule(batch, KEY_FROM_ALL)
   }
 
   get #mayAnswerAlone(): boolean {

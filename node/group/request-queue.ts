@@ -4,10 +4,12 @@
 import { SekaliError } from '../../client/errors.ts'
 import type { Proposal } from '../../raft/replica.ts'
 import { OutcomeUnknownError } from '../../raft/waiting-calls.ts'
+import { setKeyRule } from '../front/ingest/key-rules.ts'
 import {
   COMMAND_HEAD_BYTES,
   type EncodedEvents,
   encodeCommand,
+  KEY_FROM_ALL,
 } from '../machine/formats/command.ts'
 import { encodeRequests } from '../machine/formats/entry.ts'
 import type { Answered, EntryOutcome, EntryResult } from '../machine/formats/results.ts'
@@ -72,6 +74,8 @@ export interface RequestQueueOptions {
   readonly drawSalt: () => Uint8Array
   /** Until the cluster has a log format in which nodes serve, requests wait. */
   readonly isServed: () => boolean
+  /** While a node of the last release may still run, or return, all keys follow the one rule that it knows. */
+  readonly hasOldKeys?: () => boolean
   /** Why a request has waited until its deadline, if not for a leader. */
   readonly obstacle: () => SekaliError | null
 }
@@ -140,6 +144,8 @@ export class RequestQueue {
     const before = this.#entriesInFlight
     while (this.#mayPropose && this.#options.clock.isKnown && this.#options.isServed()) {
       const requests = this.#takeTogether()
+      if (this.#options.hasOldKeys?.())
+        for (const { events } of requests) if (events !== null) setKeyRule(events, KEY_FROM_ALL)
       const bytes = requests.reduce((sum, request) => sum + request.bytes, 0)
       this.#proposedMs = this.#nowMs
       this.#entriesInFlight++

@@ -264,7 +264,7 @@ export class World {
   async connect(): Promise<void> {
     const nodes = this.nodes.flat().filter(({ run, machine }) => run && !machine.isDiskLow)
     await this.ready(nodes)
-    // A new cluster raises its log format a moment after it is ready. Until then, keys have the time of arrival.
+    // A new cluster takes the newest log format when all its nodes have met. Until then, keys have the time of arrival.
     for (const node of this.#resends ? nodes : [])
       await this.eventually('a new cluster takes the newest log format', async () => {
         const { log_format } = await node.json<{ log_format: number }>('/cluster')

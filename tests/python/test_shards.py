@@ -41,7 +41,7 @@ def test_a_worker_stores_results_in_both_shards(shards):
 
     with sekali.Sekali(shards) as client:
         client.publish("right.jobs")
-        client.work("right.jobs", handle, stop=stop)
+        client.work("right.jobs", handle, group="results", stop=stop)
 
         assert [len(list(client.events(each))) for each in ("left.done", "right.done")] == [1, 1]
 

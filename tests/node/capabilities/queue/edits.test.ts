@@ -5,7 +5,6 @@ import { patternFault, patternsOverlap } from '../../../../client/contract/api/t
 import { OVERLAPS_LOG_FORMAT } from '../../../../node/machine/formats/log-format.ts'
 import { TopicPattern } from '../../../../node/util/topic-pattern.ts'
 import { startNode, startNodes } from '../../harness.ts'
-import { useNewestFormat } from '../retention/tools.ts'
 import { jobsOf, oneInEachState, startJobs } from './jobs.ts'
 
 let jobs: ReturnType<typeof jobsOf>
@@ -52,7 +51,6 @@ test('groups that overlap on purpose go on like any other, and a removed one is 
 
 test('of two overlapping groups that are created at once, one is refused', async () => {
   const nodes = await startNodes(2)
-  await useNewestFormat(nodes)
   const { length } = nodes[0].sequencer.entries
 
   const replies = await Promise.all([
@@ -68,7 +66,6 @@ test('of two overlapping groups that are created at once, one is refused', async
 
 test('during an upgrade, a node refuses an overlap, but applies that of an older node', async () => {
   const old = jobsOf(await startNode({ logFormatMax: OVERLAPS_LOG_FORMAT - 1 }))
-  await useNewestFormat([old.node])
   await old.setUp({ topic: 'pay.paid' })
   const op = { type: 'setUp', topic: 'pay.*', group: 'default', after: 0, settings: {} }
 

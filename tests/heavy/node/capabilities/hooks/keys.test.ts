@@ -4,13 +4,7 @@ import { createHmac } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { KEYS_LOG_FORMAT } from '../../../../../node/machine/formats/log-format.ts'
 import { send } from '../../../../node/capabilities/retention/tools.ts'
-import {
-  reachNewestFormat,
-  startNode,
-  startNodes,
-  type TestNode,
-  turnsUntil,
-} from '../../../../node/harness.ts'
+import { startNode, startNodes, type TestNode, turnsUntil } from '../../../../node/harness.ts'
 import { hooksOf, SECRET } from './inbox.ts'
 
 /** `attempt` is 0 for the first delivery. */
@@ -22,7 +16,6 @@ const ORDER = { topic: 'orders', event_id: 'o-1', source: 'shop', payload: { n: 
 
 async function nodeAt(hour: number, hook: object = BY_ID): Promise<TestNode> {
   const node = await startNode({ hooks: hooksOf(hook) })
-  await reachNewestFormat(node)
   node.clock.advance(hour * 3_600_000)
   node.replica.moved()
   return node
@@ -177,10 +170,9 @@ test('a node with an empty disk learns the log format before it stores an event'
   // With an entry to apply, it cannot catch up.
   const op = { type: 'setUp', topic: 'a', group: 'g', after: 0, settings: {} }
   const written = first.backend.request([['queue', op]], Number.POSITIVE_INFINITY)
-  await new Promise((resolve) => setImmediate(resolve))
+  await turnsUntil(() => first.backend.pending > 0)
   first.sequencer.heal()
   await written
-  await reachNewestFormat(first)
 
   const published = node.publish(ORDER)
   await turnsUntil(() => node.backend.waiting > 0)
