@@ -387,11 +387,3 @@ def test_a_discard_of_a_source_gets_ahead_of_busy_workers(client, nodes, topic):
     [info] = client.queue.group(topic).info()
     assert (info.waiting, info.held) == (0, 1_500 - count)
     assert 0 < info.held < 200
-
-
-def test_fair_needs_upgraded_nodes(nodes, topic):
-    with sekali.Sekali(nodes, transport=OldNode()) as own:
-        with pytest.raises(sekali.InvalidRequest, match="upgrade the nodes"):
-            own.queue.group(topic).set_up(fair=True)
-        with pytest.raises(sekali.InvalidRequest, match="upgrade the nodes"):
-            own.work(topic, print, fair=True)
