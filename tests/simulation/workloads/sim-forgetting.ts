@@ -253,6 +253,16 @@ export class Forgetting implements Observer {
   hasComeAgain(position: number): boolean {
     return this.#newestByContent.get(this.#contents.get(position)!)! > position
   }
+
+  /** The id of this event has expired, and was accepted again. */
+  hasIdComeAgain(position: number): boolean {
+    const { topic, eventId } = this.#events.get(position)!.shown
+    return this.#events
+      .entries()
+      .some(
+        ([at, { shown }]) => at > position && shown.topic === topic && shown.eventId === eventId,
+      )
+  }
   readonly #contents = new Map<number, string>()
   readonly #newestByContent = new Map<string, number>()
 

@@ -39,6 +39,8 @@ export class LogErasures implements Observer {
   readonly #positions = new Map<Index, readonly number[]>()
   /** An op may quote an event. A conflict from a slow clock passes for an event whose id has come again. */
   readonly #doubtful = new Set<Index>()
+  /** By the index of an entry, the positions of the events with which it has a conflict. */
+  readonly #conflicts = new Map<Index, readonly number[]>()
   #isOver = false
 
   constructor(world: World, nodes: readonly SimNode[], forgetting: Forgetting) {
@@ -70,6 +72,9 @@ export class LogErasures implements Observer {
       const outcomes = Array.isArray(result)
         ? result.map((answered) => (answered instanceof Refusal ? null : answered.outcome))
         : [result]
+      const conflictsOf = (outcome: EntryOutcome | null) =>
+        [...(outcome?.positions ?? [])].filter((_, place) => outcome.flags[place] === CONFLICT)
+      this.#conflicts.set(index, outcomes.flatMap(conflictsOf))
       this.#positions.set(
         index,
         outcomes.flatMap((outcome) => [...(outcome?.positions ?? [])]),
@@ -137,7 +142,10 @@ export class LogErasures implements Observer {
     for (const index of forgotten.keys()) if (index < job.cleanIndex) forgotten.delete(index)
     for (let index = logDisk.held.first; index <= job.cleanIndex && !isUnreliable; index++) {
       const position = this.#positions.get(index)?.find(isForgotten)
-      if (position !== undefined && !this.#forgetting.hasComeAgain(position))
+      if (position === undefined || this.#forgetting.hasComeAgain(position)) continue
+      // A conflict has other content, which the next event with its id can have, too.
+      const isConflict = this.#conflicts.get(index).includes(position)
+      if (!isConflict || !this.#forgetting.hasIdComeAgain(position))
         broken('I33', `${id} keeps the forgotten event at ${position} in entry ${index}`)
     }
   }
