@@ -256,13 +256,10 @@ export class Forgetting implements Observer {
 
   /** The id of this event has expired, and was accepted again. */
   hasIdComeAgain(position: number): boolean {
-    const { topic, eventId } = this.#events.get(position)!.shown
-    return this.#events
-      .entries()
-      .some(
-        ([at, { shown }]) => at > position && shown.topic === topic && shown.eventId === eventId,
-      )
+    return this.#newestById.get(this.#ids.get(position)!)! > position
   }
+  readonly #ids = new Map<number, string>()
+  readonly #newestById = new Map<string, number>()
   readonly #contents = new Map<number, string>()
   readonly #newestByContent = new Map<string, number>()
 
@@ -332,6 +329,8 @@ export class Forgetting implements Observer {
       this.#events.set(position, { shown, atMs, stampMs: receivedAtMsOf(command) })
       const fingerprintAt = cursor.start + FINGERPRINT_AT
       const content = `${idKeyOf(cursor)} ${cursor.text(fingerprintAt, fingerprintAt + FINGERPRINT_BYTES, 'latin1')}`
+      this.#ids.set(position, `${idKeyOf(cursor)}`)
+      this.#newestById.set(`${idKeyOf(cursor)}`, position)
       this.#contents.set(position, content)
       this.#newestByContent.set(content, position)
       if (shown.topic === KEPT) this.#firstKept = Math.min(this.#firstKept, position)
