@@ -71,7 +71,7 @@ export interface BackendOptions
       'proposer' | 'waiters' | 'clock' | 'isServed' | 'hasOldKeys' | 'obstacle'
     >,
     Omit<QuorumClockOptions, 'voters'>,
-    Omit<FormatUpgradeOptions, 'propose' | 'members'>,
+    Omit<FormatUpgradeOptions, 'propose' | 'members' | 'isJustRestored'>,
     Omit<PreferredLeaderOptions, 'staying'>,
     RollOptions,
     FoundingOptions,
@@ -153,7 +153,10 @@ export class Backend implements Api {
     const propose = (data: Uint8Array) => replica.propose(data).done
     this.#readiness = new Readiness(replica, options)
     this.#clock = new ClusterClock({ ...options, propose })
-    this.formats = new FormatUpgrade({ ...options, propose, members: () => roll.members })
+    this.formats = new FormatUpgrade({
+      ...{ ...options, propose, members: () => roll.members },
+      isJustRestored: () => this.#history.current === '',
+    })
     const staying = () => roll.staying
     this.#preferredLeader = new PreferredLeader({ ...options, staying }, replica)
     const wish = (op: MembersOp) =>
@@ -201,10 +204,10 @@ export class Backend implements Api {
     return this.standing().role === 'leader' && !this.#stopping && !this.#replica.rebuilding
   }
 
-  /** Requests wait for this raise, so it does not wait for a tick. */
+  /** An urgent raise does not wait for a tick. */
   #leaveOldFormat(): void {
-    const { isServed } = this.formats
-    if (!isServed && this.#leads) this.formats.tick(this.standing().term)
+    const { isServed, isUrgent } = this.formats
+    if (isUrgent && this.#leads) this.formats.tick(this.standing().term)
     if (isServed && !this.#wasServed) this.#replica.wake()
     this.#wasServed = isServed
   }

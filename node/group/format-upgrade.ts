@@ -21,6 +21,8 @@ export interface FormatUpgradeOptions {
   readonly nodeId: string
   /** Voters and learners. */
   readonly members: () => readonly string[]
+  /** No leader has led since a restore. Events that are sent again then need the keys that they had. */
+  readonly isJustRestored: () => boolean
   readonly logFormatMax?: number | undefined
   /** The newest log format that the peer can read. Null if the peer is not connected. */
   readonly newestFormatOf: (peer: string) => number | null
@@ -50,6 +52,11 @@ export class FormatUpgrade {
     return this.#options.records.format >= OLDEST_SERVED_LOG_FORMAT
   }
 
+  /** The next raise must come before the first request. */
+  get isUrgent(): boolean {
+    return !this.isServed || this.#options.isJustRestored()
+  }
+
   newestOf(member: string): number | null {
     const { nodeId, newestFormatOf } = this.#options
     return member === nodeId ? this.own.max : newestFormatOf(member)
@@ -69,7 +76,7 @@ export class FormatUpgrade {
     }
     const isNewCluster = this.#knownByAll.isFirstMeeting && term === records.firstEntryTerm
     const isDue = nowMs - this.#knownByAll.sinceMs >= formatKnownForMs
-    const mayRaise = isNewCluster || isDue || !this.isServed
+    const mayRaise = isNewCluster || isDue || this.isUrgent
     const next = Math.max(OLDEST_SERVED_LOG_FORMAT, mayRaise ? format : 0)
     if (next <= Math.max(min, this.#proposed)) return
     this.#proposed = next

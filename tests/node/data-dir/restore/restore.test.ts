@@ -141,6 +141,21 @@ test('a worker from before the restore cannot end the message that has its posit
   expect((await post(restored, 'ack', { token: kept.token, positions: [1] })).acked).toEqual([1])
 })
 
+test.each([
+  [11, undefined],
+  [10, 10],
+])('a backup of log format 10 is served in format %i at once', async (format, logFormatMax) => {
+  const [node, folder] = [await startNode({ logFormatMax: 10 }), newDirectory()]
+  await publish(node, 'a', 1)
+  await save(node, folder, 0)
+  const options = into(newDirectory(), folder)
+  await restoreIfEmpty(options)
+
+  const restored = await started(options, { logFormatMax })
+
+  expect(restored.backend.process().log_format).toBe(format)
+})
+
 test('readers are told when they know events that a restore has lost', async () => {
   const { folder } = await savedNode()
   const options = into(newDirectory(), folder, 20)
