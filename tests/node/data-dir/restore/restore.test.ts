@@ -114,7 +114,7 @@ test('scheduled jobs come at their time, except those that were done, discarded 
   expect(await jobs.work()).toEqual([])
   await jobs.fallDue(120)
   expect(await jobs.work()).toEqual(['kept'])
-  expect(await jobs.work({ topic: '*' })).toEqual(['done', 'kept', 'discarded'])
+  expect(await jobs.work({ topic: '*', group: 'other' })).toEqual(['done', 'kept', 'discarded'])
 })
 
 test('a worker from before the restore cannot end the message that has its position now', async () => {
