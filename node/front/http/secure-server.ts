@@ -32,7 +32,10 @@ export function createSecureServer(
     listener,
   )
   if (requestCert) {
-    onClientCertificate(server, (socket, leaf) => {
+    // It comes before the listener that reads requests.
+    server.prependListener('secureConnection', (socket) => {
+      const leaf = socket.getPeerCertificate(true)
+      if (leaf?.raw === undefined) return
       const handshake = handshakeOf(socket, leaf, wallMs())
       certificates.set(socket, new ClientCertificate(handshake, () => authorities!))
     })
@@ -50,28 +53,6 @@ function contextOf({ own: { cert, key }, authorities }: TlsSettings): SecureCont
   if (authorities === null) return { cert, key }
   // A resumed session has the client's leaf but not its chain, and OpenSSL does not verify it again.
   return { cert, key, ca: authorities.pem, secureOptions: constants.SSL_OP_NO_TICKET }
-}
-
-/**
- * Node.js 24 discards the intermediates of a valid client in its own listener for `secure`, so they
- * must be read before that. Only `keylog` hands out the socket so early; its secrets are not used.
- */
-function onClientCertificate(
-  server: Server,
-  note: (socket: TLSSocket, leaf: DetailedPeerCertificate) => void,
-): void {
-  const known = new WeakSet<TLSSocket>()
-  const leaves = new WeakMap<TLSSocket, DetailedPeerCertificate | null>()
-  server.on('keylog', (_, socket) => {
-    if (known.has(socket)) return
-    known.add(socket)
-    socket.prependOnceListener('secure', () => leaves.set(socket, socket.getPeerCertificate(true)))
-  })
-  server.prependListener('secureConnection', (socket) => {
-    const leaf = leaves.get(socket)
-    leaves.delete(socket)
-    if (leaf?.raw !== undefined) note(socket, leaf)
-  })
 }
 
 function handshakeOf(socket: TLSSocket, leaf: DetailedPeerCertificate, atMs: number): Handshake {
