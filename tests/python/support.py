@@ -47,9 +47,9 @@ def python(nodes, *arguments, installed=None, **options):
 
 
 @contextmanager
-def real_cluster(directory, count, **env):
+def real_cluster(directory, count, entry=None, **env):
     """Yields a function that sends a command to programs/cluster.ts."""
-    options = json.dumps({"directory": str(directory), "count": count, "env": env})
+    options = json.dumps({"directory": str(directory), "count": count, "entry": entry, "env": env})
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
     with subprocess.Popen([NODE, PROGRAMS / "cluster.ts", options], text=True, **pipes) as process:
 

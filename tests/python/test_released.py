@@ -1,4 +1,4 @@
-"""The Python client of each release that tests/released has recorded, beside that of today."""
+"""The Python client and the node of the previous release, beside those of today."""
 
 import json
 import os
@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from support import PACKAGE, PATIENCE_SECONDS, PROGRAMS, ROOT
+from support import PACKAGE, PATIENCE_SECONDS, PROGRAMS, ROOT, real_cluster
 
 RECORDS = ROOT / "tests/released"
 RELEASES = sorted(file.parent.name for file in RECORDS.glob("*/python.json"))
@@ -41,8 +41,8 @@ def breaking_changes(released: Names, today: Names) -> Iterator[str]:
             yield f"{name} requires {new}"
 
 
-def test_a_release_has_recorded_its_client() -> None:
-    assert RELEASES
+def test_only_one_release_has_its_names_pinned() -> None:
+    assert len(RELEASES) == 1
 
 
 @pytest.mark.parametrize("release", RELEASES)
@@ -68,16 +68,32 @@ def test_each_kind_of_breaking_change_is_found() -> None:
     ]
 
 
-@pytest.mark.parametrize("release", RELEASES)
-def test_todays_client_repeats_the_work_of_a_release_and_stores_nothing_twice(
-    release: str, nodes: list[str], topic: str, tmp_path: Path
-) -> None:
-    archive = subprocess.check_output(["git", "archive", release, "client/python"], cwd=ROOT)
-    subprocess.run(["tar", "-x", "-C", tmp_path], input=archive, check=True)
-    urls = ",".join(nodes)
+@pytest.fixture(scope="module")
+def previous(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The code of the previous release, with our dependencies."""
+    code = tmp_path_factory.mktemp("previous")
+    archive = subprocess.check_output(["git", "archive", *RELEASES], cwd=ROOT)
+    subprocess.run(["tar", "-x", "-C", code], input=archive, check=True)
+    (code / "node_modules").symlink_to(ROOT / "node_modules")
+    return code
 
-    old = output_of(tmp_path / "client/python", "released.py", topic, "old", SEKALI_NODES=urls)
-    new = output_of(PACKAGE, "released.py", topic, "new", SEKALI_NODES=urls)
+
+@pytest.fixture(params=["today's node", "the previous node"])
+def either_nodes(request: pytest.FixtureRequest, previous: Path, tmp_path: Path) -> Iterator[str]:
+    if request.param == "today's node":
+        yield ",".join(request.getfixturevalue("nodes"))
+    else:
+        with real_cluster(tmp_path, 1, entry=str(previous / "node/main.ts")) as command:
+            yield ",".join(command("heal"))
+
+
+def test_todays_client_repeats_the_work_of_the_previous_one_and_stores_nothing_twice(
+    previous: Path, either_nodes: str, topic: str
+) -> None:
+    old = output_of(
+        previous / "client/python", "released.py", topic, "old", SEKALI_NODES=either_nodes
+    )
+    new = output_of(PACKAGE, "released.py", topic, "new", SEKALI_NODES=either_nodes)
 
     alike = {"conflict": False, "state": "done", "results": [{"total": "1.10"}], "errors": []}
     assert [old, new] == [alike | {"outcome": "accepted"}, alike | {"outcome": "duplicate"}]

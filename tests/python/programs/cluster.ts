@@ -6,10 +6,16 @@ import { DataDir } from '../../../cluster/local/data-dir.ts'
 import { leasePorts } from '../../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../../cluster/local/processes.ts'
 
-const { directory, count, env } = JSON.parse(process.argv[2]!)
+const { directory, count, entry, env } = JSON.parse(process.argv[2]!)
 const { basePort, release } = await leasePorts()
 const dataDir = DataDir.open(path.join(directory, 'data'))
-const cluster = new ClusterProcesses({ dataDir, count, basePort, env: { FSYNC: 'on', ...env } })
+const cluster = new ClusterProcesses({
+  dataDir,
+  count,
+  basePort,
+  env: { FSYNC: 'on', ...env },
+  ...(entry && { entry }),
+})
 
 /** Returns the URLs, the leader's first. */
 async function heal(): Promise<string[]> {

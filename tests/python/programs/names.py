@@ -4,6 +4,7 @@ import inspect
 import json
 import re
 import sys
+from annotationlib import Format
 from collections.abc import Iterator
 from inspect import Parameter
 from typing import Any
@@ -29,7 +30,8 @@ def options_of(parameter: Parameter) -> list[str]:
 
 
 def call_of(function: Any) -> dict[str, Any]:
-    parameters = [p for p in inspect.signature(function).parameters.values() if p.name != "self"]
+    signature = inspect.signature(function, annotation_format=Format.STRING)
+    parameters = [p for p in signature.parameters.values() if p.name != "self"]
     plain = [p for p in parameters if p.kind in BY_POSITION + BY_NAME]
     named = [p.name for p in plain if p.kind in BY_NAME]
     return {

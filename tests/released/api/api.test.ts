@@ -1,4 +1,5 @@
-// Programs that were written against a release still work: its OpenAPI documents and types hold today.
+// Programs that follow the manual of the previous release still work: its OpenAPI documents hold today,
+// and so do the types that its manual shows.
 
 import { expect } from 'vitest'
 import { test } from '../../fixture.ts'
@@ -9,20 +10,16 @@ import { schemaOfTypes } from './types.ts'
 
 const RELEASED = releasedApis()
 
-const ON_PURPOSE = [
-  // Only for a group that was created with such a start.
-  'PUT /queue/groups > gives > 200 > application/json > start > can be object now',
-  'GET /queue/groups > gives > 200 > application/json > groups > [] > start > can be object now',
-  // It is internal to the SDK.
-  'Sekali > takes > parameter 2 > quarantine > has vanished',
+const ON_PURPOSE: readonly string[] = [
+  // No node of 0.8 sends it.
 ]
 
 function unintendedChanges(released: Schema, today: Schema): string[] {
   return breakingChanges(released, today).filter((change) => !ON_PURPOSE.includes(change))
 }
 
-test('a release has recorded its API', () => {
-  expect(RELEASED.size).toBeGreaterThan(0)
+test('only one release has its API pinned', () => {
+  expect(RELEASED.size).toBe(1)
 })
 
 test('no released route has lost anything or become stricter', async ({ newCluster }) => {
