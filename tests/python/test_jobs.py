@@ -2,7 +2,6 @@
 
 import asyncio
 import inspect
-import json
 import socket
 import threading
 from datetime import UTC, datetime, timedelta, timezone
@@ -58,19 +57,6 @@ def raising(error):
         raise error
 
     return handle
-
-
-class OldNode(httpx.HTTPTransport):
-    def handle_request(self, request):
-        body = json.loads(request.content or "{}")
-        unknown = body.keys() & {"create_group", "fair"}
-        if unknown or body.get("mode") == "later":
-            field = min(unknown, default="mode")
-            return httpx.Response(
-                422,
-                json={"code": "invalid_request", "detail": "", "retryable": False, "field": field},
-            )
-        return super().handle_request(request)
 
 
 def test_an_event_and_its_result_wait_for_their_times(call, client, topic):
@@ -200,18 +186,6 @@ def test_retry_later_counts_no_failure(call, client, topic):
     assert [RetryLater(wait).seconds for wait in (-1, 1.2, timedelta(2))] == [1, 2, 43_200]
 
 
-def test_retry_later_says_that_an_old_node_counts_it(client, nodes, topic):
-    client.publish(topic, event_id="a")
-
-    with sekali.Sekali(nodes, transport=OldNode()) as old:
-        _, [error] = work(lambda use: use(old), topic, raising(RetryLater(600)))
-
-    assert "counts as a failure" in str(error)
-    assert [(each.state, each.failures) for each in client.queue.states(topic, "a")] == [
-        ("retrying", 1)
-    ]
-
-
 def test_max_seconds_fails_a_hung_handler_and_the_worker_goes_on(call, client, topic):
     client.publish_many(Event(topic, event_id=name) for name in ("hung", "quick"))
     next_began = threading.Event()
@@ -241,9 +215,8 @@ def test_too_many_hung_threads_end_the_worker(client, topic):
     end.set()
 
 
-@pytest.mark.parametrize("transport", [httpx.HTTPTransport, OldNode])
 @pytest.mark.parametrize("settings", [{}, {"start": "now"}])
-def test_a_busy_worker_ends_when_its_group_is_removed(client, nodes, topic, transport, settings):
+def test_a_busy_worker_ends_when_its_group_is_removed(client, nodes, topic, settings):
     client.publish(topic, event_id="old")
     client.queue.group(topic).set_up(start="now")
     client.publish(topic, event_id="new")
@@ -251,11 +224,8 @@ def test_a_busy_worker_ends_when_its_group_is_removed(client, nodes, topic, tran
     def remove(_):
         httpx.delete(f"{nodes[0]}/queue/groups", params={"topic": topic}, trust_env=False)
 
-    with (
-        sekali.Sekali(nodes, transport=transport()) as own,
-        pytest.raises(sekali.SekaliError, match="group_not_found"),
-    ):
-        work(lambda use: use(own), topic, remove, count=2, **settings)
+    with pytest.raises(sekali.SekaliError, match="group_not_found"):
+        work(lambda use: use(client), topic, remove, count=2, **settings)
     assert client.queue.groups(topic) == []
 
 
@@ -387,11 +357,3 @@ def test_a_discard_of_a_source_gets_ahead_of_busy_workers(client, nodes, topic):
     [info] = client.queue.group(topic).info()
     assert (info.waiting, info.held) == (0, 1_500 - count)
     assert 0 < info.held < 200
-
-
-def test_fair_needs_upgraded_nodes(nodes, topic):
-    with sekali.Sekali(nodes, transport=OldNode()) as own:
-        with pytest.raises(sekali.InvalidRequest, match="upgrade the nodes"):
-            own.queue.group(topic).set_up(fair=True)
-        with pytest.raises(sekali.InvalidRequest, match="upgrade the nodes"):
-            own.work(topic, print, fair=True)

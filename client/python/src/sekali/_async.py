@@ -1,21 +1,19 @@
 """The client for asyncio."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
 from contextlib import asynccontextmanager
 from datetime import datetime, timedelta
 from ssl import SSLContext
 from types import EllipsisType
-from typing import TYPE_CHECKING, Any
+from typing import Any, Self, Unpack
 
 import httpx
 
 from ._lease import Lock
 from ._lock import LOCK_TTL_SECONDS, Hold
 from ._message import Message
-from ._models import Event, P, Published, StoredEvent, new_id
+from ._models import Event, Published, StoredEvent, new_id
 from ._on_asyncio import OnAsyncio
 from ._publish import publish
 from ._queue import AsyncQueue
@@ -28,9 +26,6 @@ from ._token import TokenSource
 from ._topic import AsyncTopic
 from ._work import Worker
 from ._work_options import Topics, WorkOptions
-
-if TYPE_CHECKING:
-    from typing import Self, Unpack
 
 
 class AsyncSekali:
@@ -117,7 +112,7 @@ class AsyncSekali:
         """Handles messages until `stop` is set, and stores the events that `handler` returns."""
         await Worker(self._router, topic, handler, **options).run()
 
-    def topic(
+    def topic[P = dict[str, Any]](
         self, name: Topics, model: type[P] | None = None, *, omit_unset: bool = False
     ) -> AsyncTopic[P]:
         """A topic or pattern whose payloads are instances of a dataclass or a pydantic model.

@@ -1,16 +1,15 @@
-"""The requests of a consumer to its group, in the form that the release of the node understands.
+"""The requests of a consumer to its group.
 
 A worker creates its group only when it starts. A group that it created again later would have the
 default settings, and deliver all history once more.
 """
 
-import math
 from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
 from ._cluster import Cluster
-from ._errors import InvalidRequest, SekaliError, log, meaning_of
+from ._errors import SekaliError, log, meaning_of
 from ._lease import Lease
 from ._message import Message
 from ._overlapping import hedged
@@ -19,18 +18,10 @@ from ._results import acknowledge, conflict_of, result_events
 from ._router import Router
 from ._settings import CLEAN_UP_SECONDS
 from ._span import Span
-from ._steering import explained
-from ._wire import plain
 from ._work_options import WorkSettings
 
-# After this time, the nodes may have been upgraded.
-OLD_NODE_SECONDS = 60
-# Nodes before 0.7 cannot wait for a message without taking it, so they are asked this often.
-OLD_NODE_POLL_SECONDS = 0.25
 # For a request without which the worker can go on.
 OPTIONAL_SECONDS = 1
-# Nodes before 0.7 refuse them.
-NEW_SETTINGS = ("exclusive", "change_order")
 
 
 class Membership:
@@ -41,8 +32,6 @@ class Membership:
         self.reporter = reporter
         self._router = router
         self._names = {"topic": topic, "group": settings.group}
-        self._has_joined = False
-        self._old_until = -math.inf
 
     async def join(self) -> None:
         span = self.reporter.span(self.settings.is_stopping)
@@ -61,15 +50,12 @@ class Membership:
         try:
             return cluster, await self._consume(cluster, wanted, span, final)
         except SekaliError as error:
-            if not wanted["max"] and error.facts.get("field") == "max":
-                await cluster.runtime.sleep(OLD_NODE_POLL_SECONDS)
-            elif error.code != final:
+            if error.code != final:
                 raise
         return cluster, {"messages": []}
 
     async def withdraw(self, wanted: dict[str, Any]) -> None:
         """Releases what a poll without a response has taken. The same attempt gets it again."""
-        self._has_joined = True
         span = Span(OPTIONAL_SECONDS, is_clean_up=True)
         with suppress(SekaliError):
             cluster = await self._cluster(span)
@@ -105,34 +91,20 @@ class Membership:
         span = replace(self.reporter.span(lambda: lease.lost), tenure=lease._tenure)
         try:
             with self._router.runtime.reporting():
-                await lease._cluster.call("POST /queue/nack", body, final="upgrading", span=span)
+                await lease._cluster.call("POST /queue/nack", body, span=span)
         except SekaliError as error:
-            is_old = error.code == "upgrading" or error.facts.get("field") == "mode"
-            if how["mode"] == "later" and is_old:
-                await self.nack(lease, message, how | {"mode": "retry"})
-                detail = "RetryLater counts as a failure until all nodes are upgraded"
-                await self.reporter.error(SekaliError("upgrading", detail), message)
-            elif error.code not in ("not_held", "closed") and meaning_of(error) != "outage":
+            if error.code not in ("not_held", "closed") and meaning_of(error) != "outage":
                 await self.reporter.error(error, None)
 
     async def _set_up(self, cluster: Cluster, settings: dict[str, Any], span: Span) -> None:
         """A worker that has not set `exclusive` asks for it too, so that it can warn."""
-        given = self.settings.of_group
         try:
             await cluster.call("PUT /queue/groups", self._names | settings, span=span)
-            self._has_joined = True
         except SekaliError as error:
-            if error.code == "group_overlaps" and not given.get("exclusive"):
-                log.warning("%s creates its group, although %s", self.reporter.name, error)
-                return await self._set_up(cluster, settings | {"exclusive": False}, span)
-            if error.facts.get("field") not in settings.keys() & NEW_SETTINGS:
-                raise explained(error) from None
-            if any(map(given.get, NEW_SETTINGS)):
-                text = "%s can neither check for overlapping groups nor change an order until the "
-                log.warning(text + "nodes are upgraded", self.reporter.name)
-            # Without settings, the first poll creates the group.
-            if old := {name: settings[name] for name in settings.keys() - NEW_SETTINGS}:
-                await self._set_up(cluster, old, span)
+            if error.code != "group_overlaps" or self.settings.of_group.get("exclusive"):
+                raise
+            log.warning("%s creates its group, although %s", self.reporter.name, error)
+            await self._set_up(cluster, settings | {"exclusive": False}, span)
 
     async def _cluster(self, span: Span) -> Cluster:
         return await self._router.cluster_of(self._names["topic"], span)
@@ -140,24 +112,9 @@ class Membership:
     async def _consume(
         self, cluster: Cluster, wanted: dict[str, Any], span: Span, final: str | None = None
     ) -> dict[str, Any]:
-        async def ask(**more: object) -> dict[str, Any]:
-            def body(seconds: float) -> dict[str, Any]:
-                return {**self._names, **wanted, "wait_sec": seconds, **more}
+        def body(seconds: float) -> dict[str, Any]:
+            return {**self._names, **wanted, "wait_sec": seconds, "create_group": False}
 
-            wait = wanted["wait_sec"]
-            reply = await cluster.call(
-                "POST /queue/consume", body, wait=wait, final=final, span=span
-            )
-            self._has_joined = True
-            return reply.body
-
-        if self._has_joined:
-            if cluster.runtime.monotonic() >= self._old_until:
-                try:
-                    return await ask(create_group=False)
-                except InvalidRequest as error:
-                    if error.facts.get("field") != "create_group":
-                        raise
-                    self._old_until = cluster.runtime.monotonic() + OLD_NODE_SECONDS
-            await cluster.call("GET /queue/groups", query=plain(self._names), span=span)
-        return await ask()
+        wait = wanted["wait_sec"]
+        reply = await cluster.call("POST /queue/consume", body, wait=wait, final=final, span=span)
+        return reply.body

@@ -1,7 +1,5 @@
 """What a handler gets."""
 
-from __future__ import annotations
-
 import math
 from contextvars import ContextVar
 from dataclasses import dataclass, field
@@ -10,13 +8,13 @@ from typing import Any, cast
 
 from ._cluster import Cluster
 from ._lease import Lease
-from ._models import STORED_FIELDS, P, _Stored
+from ._models import STORED_FIELDS, _Stored
 from ._schema import dump
 from ._wire import decode, encode
 
 
 @dataclass(slots=True)
-class Message(_Stored[P]):
+class Message[P = dict[str, Any]](_Stored[P]):
     """An event as a worker gets it. `key` is its idempotency key for other systems."""
 
     key: str

@@ -1,15 +1,10 @@
 """The values that a program gives and gets."""
 
-from __future__ import annotations
-
 import os
 import time
 from dataclasses import KW_ONLY, dataclass, field, fields
 from datetime import datetime, timedelta
-from typing import Any, Literal, TypeVar
-
-# The type of a payload.
-P = TypeVar("P", default=dict[str, Any])
+from typing import Any, Literal
 
 
 def new_id() -> str:
@@ -86,7 +81,7 @@ STORED_FIELDS = tuple(_Stored.__annotations__)
 
 
 @dataclass(slots=True)
-class StoredEvent(_Stored[P]):
+class StoredEvent[P = dict[str, Any]](_Stored[P]):
     """An event as it is read. To resume after it, save `position` and `history`."""
 
     history: str

@@ -43,9 +43,7 @@ class Nodes:
     def __init__(self, runtime: Runtime, settings: Settings, urls: list[str]) -> None:
         self.urls = urls
         self.identity: str | None = None
-        """None before the first response, and in a cluster of release 0.7."""
-        self.is_older = False
-        """Whether the nodes are known to lack an identity, and with it sessions."""
+        """None before the first response, and while the cluster has none."""
         self.tenure = Tenure()
         self.session = Session()
         self.foreign: dict[int, int] = {}
@@ -55,7 +53,7 @@ class Nodes:
         self._headers = settings.headers
 
     def session_for(self, route: str) -> str | None:
-        return self.session.text if not self.is_older and FENCED.fullmatch(route) else None
+        return self.session.text if FENCED.fullmatch(route) else None
 
     async def send(self, node: int, asked: Request) -> tuple[dict[str, Any], httpx.Headers]:
         try:
@@ -70,22 +68,17 @@ class Nodes:
         """Whether only the identity or the session was refused. The next request has others."""
         field = error.facts.get("field")
         if field == "session" and asked.session is not None:
-            if error.code == "bad_parameter":
-                self.is_older = self.identity is None
-            else:
-                self.session.note_refusal(asked.session, error.facts.get("generation", 0))
+            self.session.note_refusal(asked.session, error.facts.get("generation", 0))
             return True
         return field == "if_identity"
 
     def note_own(self, identity: str | None) -> None:
         """For a node that has served this client. One that refuses it may belong to anybody."""
         self.identity = self.identity or identity
-        self.is_older = self.identity is None
 
     def move_to(self, identity: str | None) -> None:
         self.tenure.has_ended = True
         self.identity = identity
-        self.is_older = identity is None
         self.tenure = Tenure()
         self.foreign = {}
         self.session.begin_anew()

@@ -16,10 +16,10 @@ from typing import Any, cast
 import httpx
 
 from ._django import close_connections, close_stale_connections, keep_caches
-from ._runtime import POOL, Call, Channel, Outcome, Runtime, T, Task, TimedBody, Work, preferred
+from ._runtime import POOL, Call, Channel, Outcome, Runtime, Task, TimedBody, Work, preferred
 
 
-def run(work: Coroutine[Any, Any, T]) -> T:
+def run[T](work: Coroutine[Any, Any, T]) -> T:
     try:
         work.send(None)
     except StopIteration as end:

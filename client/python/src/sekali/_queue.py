@@ -1,10 +1,8 @@
 """Shows and steers consumer groups. The blocking client runs the same coroutines."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Mapping
 from datetime import timedelta
-from typing import TYPE_CHECKING, Any, Literal
+from typing import Any, Literal, Unpack
 
 from ._cluster import Cluster
 from ._errors import InvalidRequest, SekaliError, ShardError
@@ -27,9 +25,6 @@ from ._settings import in_range
 from ._sources import SOURCES_LIMIT_DEFAULT, discard_source, expected_states, sum_of_shards
 from ._steering import POSITIONS_MAX, in_each, steer
 from ._wire import plain, seconds_of
-
-if TYPE_CHECKING:
-    from typing import Unpack
 
 _UNFINISHED = ("scheduled", "waiting", "held", "retrying", "dead")
 
@@ -128,8 +123,7 @@ class AsyncConsumerGroup:
         self, state: Literal["dead", "retrying", "scheduled"] = "dead", **which: Unpack[Which]
     ) -> Steered:
         """Runs the messages of a state now: those named, or all that the group has room for."""
-        fields = {} if state == "dead" else {"state": state}  # Older nodes refuse the field.
-        return await steer(self._router, self._names, "redrive", which, **fields)
+        return await steer(self._router, self._names, "redrive", which, state=state)
 
     async def replay(
         self, name: str, *, new_results: bool = False, **which: Unpack[Which]
@@ -221,19 +215,9 @@ class AsyncConsumerGroup:
         return await self._router.clusters_of(self._names["topic"])
 
     async def _change(self, settings: Mapping[str, object], creates: bool = False) -> None:
-        async def put(cluster: Cluster) -> None:
-            body = {**self._names, **settings}
-            guard = {} if creates else {"create_group": False}
-            try:
-                await cluster.call("PUT /queue/groups", body | guard)
-            except SekaliError as error:
-                if error.facts.get("field") != "create_group":
-                    raise
-                # An older node would create a misspelled group, and report success.
-                await cluster.call("GET /queue/groups", query=plain(self._names))
-                await cluster.call("PUT /queue/groups", body)
-
-        await in_each(await self._clusters(), put, writes=True)
+        body = {**self._names, **settings, "create_group": creates}
+        clusters = await self._clusters()
+        await in_each(clusters, lambda each: each.call("PUT /queue/groups", body), writes=True)
 
 
 def _need_idle(infos: list[GroupInfo]) -> None:

@@ -4,8 +4,6 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, fields
 from typing import Any, Literal, TypedDict
 
-from ._runtime import T
-
 State = Literal["scheduled", "waiting", "held", "retrying", "dead", "done", "skipped", "unknown"]
 Discardable = Literal["scheduled", "waiting", "retrying", "dead"]
 
@@ -152,7 +150,7 @@ class Sources:
     """Unfinished messages whose source the node has not read."""
 
 
-def read_all(kind: type[T], items: list[dict[str, Any]], shard: int) -> list[T]:
+def read_all[T](kind: type[T], items: list[dict[str, Any]], shard: int) -> list[T]:
     """Leaves out the fields that a newer node may add."""
     names = {each.name for each in fields(kind)}  # type: ignore[arg-type]
     whole = (item | {"shard": shard, "event_id": item.get("id")} for item in items)

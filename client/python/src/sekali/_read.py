@@ -126,9 +126,8 @@ class Follower(Reader):
                 return events
 
 
-def _poll(cluster: Cluster, seconds: float) -> dict[str, Any]:
-    # A node of release 0.7 that is cut off would look idle, but it fails a linearizable read.
-    return {"wait": round(seconds * 1_000), **(LINEARIZABLE if cluster.nodes.is_older else {})}
+def _poll(_: Cluster, seconds: float) -> dict[str, Any]:
+    return {"wait": round(seconds * 1_000)}
 
 
 def _conditions(where: Mapping[str, object]) -> list[str]:

@@ -4,7 +4,6 @@ Results of the message's shard go into the ack, atomically. Others are published
 their stable ids deduplicate them after a redelivery.
 """
 
-import re
 from dataclasses import replace
 from hashlib import sha256
 
@@ -68,8 +67,6 @@ async def acknowledge(
             )
         ).body
     except SekaliError as error:
-        if re.search('(run_at|delay_sec)"? is no field of an event', error.detail):
-            raise  # The node is yet to be upgraded, so a later delivery can succeed.
         if error.code == "not_held" and is_late:
             raise _lateness(message) from error
         is_misplaced = error.code in ("forbidden", "other_shard", "spans_shards")

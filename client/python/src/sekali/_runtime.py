@@ -13,11 +13,9 @@ from abc import ABC, abstractmethod
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, nullcontext
 from random import SystemRandom
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 import httpx
-
-T = TypeVar("T")
 
 # A renewal must never queue behind long polls, and httpcore counts busy connections against the
 # limit of idle ones. It closes those that have been idle for five seconds.
@@ -68,7 +66,7 @@ def preferred(found: Sequence[tuple[socket.AddressFamily, Any, Any, Any, Any]]) 
     return list(dict.fromkeys(each[4][0] for each in found if each[0] == found[0][0]))
 
 
-class Channel(Protocol[T]):
+class Channel[T](Protocol):
     def put(self, item: T) -> None: ...
 
     async def get(self, seconds: float | None = None) -> T | None:

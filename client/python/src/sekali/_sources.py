@@ -1,15 +1,11 @@
 """Counts and discards the messages of a group by their source."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ._errors import InvalidRequest, SekaliError
 from ._queue_models import Discardable, DiscardOptions, Source, Sources, Steered
 from ._steering import POSITIONS_MAX, in_part
-
-if TYPE_CHECKING:
-    from ._queue import AsyncConsumerGroup
+lazy from ._queue import AsyncConsumerGroup
 
 SOURCES_LIMIT_DEFAULT = 20
 

@@ -7,7 +7,6 @@ from ._cluster import Cluster
 from ._errors import OutcomeUnknown, SekaliError, ShardError, Unavailable
 from ._queue_models import Steered, Which
 from ._router import WILDCARDS, Router, levels
-from ._runtime import T
 from ._wire import plain, without_none
 
 POSITIONS_MAX = 1_000
@@ -15,7 +14,7 @@ POSITIONS_MAX = 1_000
 _COUNTED = {"discard": "discarded", "redrive": "redriven", "replay": "replayed"}
 
 
-async def in_each(
+async def in_each[T](
     clusters: list[Cluster], call: Callable[[Cluster], Awaitable[T]], writes: bool = False
 ) -> list[T]:
     """A group may exist in only some shards. A shard that fails keeps the call from no other."""
@@ -25,7 +24,7 @@ async def in_each(
         try:
             results.append(await call(cluster))
         except SekaliError as error:
-            errors[cluster] = explained(error)
+            errors[cluster] = error
     for cluster, failure in errors.items():
         if failure.code != "group_not_found":
             note = f"in shard {cluster.number}; the call has succeeded in others"
@@ -33,15 +32,6 @@ async def in_each(
     if not results:
         raise errors[clusters[0]]
     return results
-
-
-def explained(error: SekaliError) -> SekaliError:
-    """The client has checked `fair`, and sends only known routes and parameters."""
-    is_unknown = error.code == "bad_parameter" and error.detail.endswith("is not known here")
-    is_fair = error.code == "invalid_request" and error.facts.get("field") == "fair"
-    if error.code == "not_found" or is_unknown or is_fair:
-        error.detail += " (the node runs an older release; upgrade the nodes)"
-    return error
 
 
 async def steer(

@@ -1,21 +1,19 @@
 """The blocking client."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from datetime import datetime, timedelta
 from ssl import SSLContext
 from types import EllipsisType
-from typing import TYPE_CHECKING, Any
+from typing import Any, Self, Unpack
 
 import httpx
 
 from ._lease import Lock
 from ._lock import LOCK_TTL_SECONDS, Hold
 from ._message import Message
-from ._models import Event, P, Published, StoredEvent, new_id
+from ._models import Event, Published, StoredEvent, new_id
 from ._on_threads import OnThreads, run
 from ._publish import publish
 from ._queue import AsyncQueue
@@ -27,9 +25,6 @@ from ._sync_queue import Queue
 from ._topic import Topic
 from ._work import Worker
 from ._work_options import Topics, WorkOptions
-
-if TYPE_CHECKING:
-    from typing import Self, Unpack
 
 
 class Sekali:
@@ -106,7 +101,7 @@ class Sekali:
             raise TypeError("an async handler needs AsyncSekali")
         run(Worker(self._router, topic, handler, **options).run())
 
-    def topic(
+    def topic[P = dict[str, Any]](
         self, name: Topics, model: type[P] | None = None, *, omit_unset: bool = False
     ) -> Topic[P]:
         """A topic or pattern whose payloads are instances of a dataclass or a pydantic model.

@@ -1,31 +1,23 @@
 """A topic with the class of its payloads: a thin layer over `publish`, `work` and `follow`."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from dataclasses import replace
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Any, TypedDict, TypeVar
+from typing import Any, TypedDict, Unpack
 
 from ._errors import InvalidRequest
 from ._lease import Lock
 from ._message import Message
-from ._models import Event, P, Published, StoredEvent
+from ._models import Event, Published, StoredEvent
 from ._read import FollowOptions
 from ._results import Results
 from ._router import WILDCARDS, levels
 from ._schema import PayloadError, checked_json, loader_of
 from ._wire import encode, event_fields, without_none
 from ._work_options import Topics, WorkerOptions, checked_topics
-
-if TYPE_CHECKING:
-    from typing import Unpack
-
-    from ._async import AsyncSekali
-    from ._sync import Sekali
-
-Item = TypeVar("Item", Message[Any], StoredEvent[Any])
+lazy from ._async import AsyncSekali
+lazy from ._sync import Sekali
 
 
 class _Fields(TypedDict, total=False):
@@ -75,7 +67,7 @@ class _Typed[P]:
             return payload
         return checked_json(payload, self._load, self._omit_unset)
 
-    def _typed(self, item: Item) -> Item:
+    def _typed[Item: (Message[Any], StoredEvent[Any])](self, item: Item) -> Item:
         if self._load is None:
             return item
         try:
@@ -85,7 +77,7 @@ class _Typed[P]:
             raise
 
 
-class Topic(_Typed[P]):
+class Topic[P = dict[str, Any]](_Typed[P]):
     def __init__(
         self, client: Sekali, name: Topics, model: type[P] | None, omit_unset: bool = False
     ) -> None:
@@ -115,7 +107,7 @@ class Topic(_Typed[P]):
         return (self._typed(event) for event in self._client.follow(self._name, **options))
 
 
-class AsyncTopic(_Typed[P]):
+class AsyncTopic[P = dict[str, Any]](_Typed[P]):
     def __init__(
         self, client: AsyncSekali, name: Topics, model: type[P] | None, omit_unset: bool = False
     ) -> None:
