@@ -1,27 +1,15 @@
-// Everything that the package sekali-client exports: the SDK, the contract and the errors.
+// Everything that the package sekali-client exports: the client, its errors, and the types that its
+// calls take or return.
 
-export * from './contract/api/cache.ts'
-export * from './contract/api/cloud-event.ts'
-export * from './contract/api/error-codes.ts'
-export * from './contract/api/event.ts'
-export * from './contract/api/headers.ts'
-export * from './contract/api/limits.ts'
-export * from './contract/api/locks.ts'
-export { MEMBERS_MAX, type MemberChange, memberChangeSchema } from './contract/api/members.ts'
-export * from './contract/api/overview.ts'
-export * from './contract/api/problem.ts'
-export * from './contract/api/problem-guide.ts'
-export * from './contract/api/publish.ts'
-export * from './contract/api/queue.ts'
-export * from './contract/api/queue-states.ts'
-export * from './contract/api/read.ts'
-export * from './contract/api/retention.ts'
-export * from './contract/api/state.ts'
-export * from './contract/api/subscribe.ts'
-export * from './contract/api/topic.ts'
-export * from './contract/instant.ts'
-export * from './errors.ts'
-export type { Publisher, PublisherOptions, Refused } from './publisher.ts'
+export type { ErrorCode } from './contract/api/error-codes.ts'
+export type { Event, StoredEvent } from './contract/api/event.ts'
+export type { LockMode } from './contract/api/locks.ts'
+export type { Message, Rate, WorkOrder } from './contract/api/queue.ts'
+export type { MessageState, ReasonsAnswer, SourcesAnswer } from './contract/api/queue-states.ts'
+export type { Consistency, EventsPage, Order, Sort } from './contract/api/read.ts'
+export type { ChangeRuleRequest, ForgetRequest, ShownRule } from './contract/api/retention.ts'
+export type { Cluster, Member, Role, Stats } from './contract/api/state.ts'
+export { type ErrorFacts, SekaliError } from './errors.ts'
 export type { EventInput, NewEvent } from './sdk/base/encode.ts'
 export { eventIds } from './sdk/base/event-id.ts'
 export type { FieldValue, Filters, Time } from './sdk/base/filters.ts'
@@ -41,6 +29,22 @@ export type {
 } from './sdk/cache/cache.ts'
 export type { CallOptions } from './sdk/call/connection.ts'
 export type { Retry } from './sdk/call/tries.ts'
+export type {
+  CountedGroup,
+  CountQuery,
+  EventCounts,
+  EventsQuery,
+  FieldCounts,
+  FieldsQuery,
+  FollowedEvent,
+  GroupCounts,
+  HistogramQuery,
+  PublishOptions,
+  ReadOptions,
+  SeenId,
+  SekaliOptions,
+  TopicSummary,
+} from './sdk/client-options.ts'
 export type { Lock, LockOptions } from './sdk/locks/locks.ts'
 export { PushError } from './sdk/push/push.ts'
 export type { PushedMessage, PushOptions } from './sdk/push/push-options.ts'
@@ -74,16 +78,12 @@ export { GiveUp, RetryLater } from './sdk/work/failures.ts'
 export { currentJob, messageOf } from './sdk/work/jobs.ts'
 export { ResultError } from './sdk/work/results.ts'
 export type {
-  Handler,
   Job,
   JobHandler,
-  KeyedHandler,
-  KeyedMessage,
-  Results,
   WorkOptions,
 } from './sdk/work/work-options.ts'
 export type { WorkerCalls as Worker } from './sdk/work/worker.ts'
-export * from './sekali.ts'
+export { Sekali } from './sekali.ts'
 export type {
   BuiltEvent,
   Topic,

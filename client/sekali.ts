@@ -10,7 +10,6 @@
 import type { StoredEvent } from './contract/api/event.ts'
 import type { EventsPage } from './contract/api/read.ts'
 import { type Cluster, clusterSchema, type Stats, statsSchema } from './contract/api/state.ts'
-import { Publisher, type PublisherOptions } from './publisher.ts'
 import { type EventInput, encodeEvent } from './sdk/base/encode.ts'
 import { eventIds } from './sdk/base/event-id.ts'
 import { checked } from './sdk/base/options.ts'
@@ -101,7 +100,6 @@ export class Sekali {
   readonly #publishes: PublishQueue
   readonly #makeId: () => string
   readonly #workers = new Set<Worker>()
-  readonly #publishers: Publisher[] = []
 
   /** `ports`: time, random numbers and the network. Tests replace them. */
   constructor(given: SekaliOptions, ports?: Ports) {
@@ -444,25 +442,6 @@ export class Sekali {
     return this.#target.inspect('/cluster', clusterSchema, options, node)
   }
 
-  /** @deprecated Use publish(). Calls at the same time share requests. */
-  publisher({ inFlightMax }: PublisherOptions = {}): Publisher {
-    this.#connection.throwIfClosed()
-    if (inFlightMax === 1) this.#publishes.keepOrder()
-    const publisher = new Publisher(this)
-    this.#publishers.push(publisher)
-    return publisher
-  }
-
-  /** @deprecated flush() resolves when the outbox is empty. */
-  async outboxCount(): Promise<number> {
-    return this.#publishes.count()
-  }
-
-  /** @deprecated cluster() describes all nodes. These are the URLs that this client knows. */
-  get nodes(): readonly string[] {
-    return this.#connection.roster.nodes.map(({ url }) => url)
-  }
-
   /**
    * Resolves when all earlier calls have ended and the outbox is empty.
    * Rejects if close() leaves events in the outbox.
@@ -476,7 +455,6 @@ export class Sekali {
   async flush(): Promise<void> {
     await this.#connection.inFlight.ended()
     await Promise.all(this.#shards.map((shard) => shard.flush()))
-    for (const publisher of this.#publishers) await publisher.flush()
     await this.#publishes.flush()
   }
 
@@ -501,7 +479,6 @@ export class Sekali {
     await this.#publishes.close()
     await Promise.all(this.#shards.map((shard) => shard.close()))
     this.#connection.ports.transport.close()
-    for (const publisher of this.#publishers) await publisher.close()
   }
 
   /** close() stops the worker. */

@@ -12,7 +12,6 @@ import type { FollowQuery } from './sdk/read/follow.ts'
 import {
   checkedTopics,
   type JobHandler,
-  keyed,
   type Topics,
   type WorkOptions,
 } from './sdk/work/work-options.ts'
@@ -112,7 +111,7 @@ export class Topic<Input, Output = Input> {
       throw new TypeError("work() needs a group and a handler: work({ group: 'mailer' }, handler)")
     const exclusive = options.exclusive ?? true
     return this.#client.work(this.#names, { ...options, exclusive }, async (job, context) =>
-      handler(keyed({ ...job, payload: await this.#parse(job) }), context),
+      handler({ ...job, payload: await this.#parse(job) }, context),
     )
   }
 

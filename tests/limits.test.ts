@@ -91,8 +91,7 @@ const FIXED: Readonly<Record<string, string>> = {
   'first lines of a pipe or a followed file that `--time-format` does not match':
     'LIVE_LINES_WITHOUT_TIME_MAX',
   'messages in one response': 'TAKE_MAX',
-  'results for `/queue/legacy_results`, with which the client finds results of older workers':
-    'LEGACY_RESULTS_MAX',
+  'results for `/queue/legacy_results`, which only workers of 0.8 call': 'LEGACY_RESULTS_MAX',
   'waiting messages that `GET /queue/groups` checks for an erasure by id': 'BACKLOG_READ_MAX',
   'visibility timeout': 'VISIBILITY_SECONDS_MAX',
   'the wait of `RetryLater`': 'VISIBILITY_SECONDS_MAX',

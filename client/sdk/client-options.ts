@@ -16,7 +16,6 @@ import type { Fields, Histogram, Series } from '../contract/api/search.ts'
 import { SHARDS_MAX } from '../contract/api/shards.ts'
 import { LOCAL_PATH, looksRemote } from '../contract/files/local-path.ts'
 import { TIME_CURSOR } from '../contract/query/time-cursor.mjs'
-import type { RefusedError } from '../publisher.ts'
 import { FILTER_OPTIONS, type Filters, type Time, time } from './base/filters.ts'
 import type { OnForgotten } from './base/forgotten.ts'
 import {
@@ -30,6 +29,7 @@ import {
   text,
   whole,
 } from './base/options.ts'
+import type { PublishError } from './base/outcome.ts'
 import {
   CALL_OPTIONS,
   type CallOptions,
@@ -53,7 +53,7 @@ export interface SekaliOptions extends ConnectionOptions {
    * Called when the cluster refuses an event of the outbox and no call waits for it. `error.events` has
    * the event. Without this function, or if it throws or rejects, the event goes to `<outbox>.refused`.
    */
-  readonly onRefused?: (error: RefusedError) => void
+  readonly onRefused?: (error: PublishError) => void
   /**
    * A dispatcher of undici 7 or later, such as a ProxyAgent, that sends all requests. It must not
    * repeat them. The client does not close it. Not in browsers.

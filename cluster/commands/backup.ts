@@ -85,11 +85,6 @@ async function save(dir: string, target: Target, { local, check }: Values): Prom
     }
     if (wasDamaged)
       warn(`${prefix}the new backup needs no damaged file, and the next one builds on it`)
-    if (saved.isOlder) {
-      warn(
-        `${prefix}${saved.url} has an older release, which sends forgotten events until it has purged them`,
-      )
-    }
     return !wasDamaged
   } catch (error) {
     const failure = explained(error, dir)

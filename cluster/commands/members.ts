@@ -193,8 +193,8 @@ class Members {
 
 await runCommand('members', async (values) => {
   const change = changeOf(values)
-  return inEachShard({ ...values, topic: undefined }, async ({ sekali, print }) => {
-    const members = new Members(sekali.nodes, print)
+  return inEachShard({ ...values, topic: undefined }, async ({ nodes, print }) => {
+    const members = new Members(nodes, print)
     try {
       await (change === null ? members.show() : members.change(change))
       return 0

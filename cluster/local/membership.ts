@@ -78,7 +78,7 @@ export async function untilSettled(
   for (const deadlineMs = performance.now() + timeoutMs; ; await sleep(POLL_MS)) {
     const state = await askLeader(cluster, currentState).catch(() => null)
     const members = state?.members.filter(isAdded) ?? []
-    const voters = members.filter(({ membership = 'voter' }) => membership === 'voter')
+    const voters = members.filter(({ membership }) => membership === 'voter')
     const isSettled =
       voters.length > 0 &&
       voters.length === votersFor(members.length, state?.voters_min ?? 1) &&

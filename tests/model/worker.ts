@@ -32,7 +32,7 @@ const endpoint: Client.PushOptions['fetch'] = async (_, { headers, body }) => {
   return new Response(`[[${serial}]]`, { status: moods[serial] === 'throws' ? 500 : 200 })
 }
 
-const handler: Client.KeyedHandler = async ({
+const handler: Client.JobHandler = async ({
   payload,
   key,
   position,

@@ -110,13 +110,12 @@ test('the logger of the manual names the job', async () => {
 test('TypeScript takes interfaces as payloads, and names the field of a wrong one', async () => {
   project.write(
     'typed.ts',
-    `import { type Handler, type JobHandler, messageOf, Sekali } from 'sekali-client'
+    `import { type JobHandler, messageOf, Sekali } from 'sekali-client'
     import { z } from 'zod'
     interface Mail { to: string }
-    declare const mail: Mail, old: Handler, handler: JobHandler<Mail>, sekali: Sekali
+    declare const mail: Mail, handler: JobHandler<Mail>, sekali: Sekali
     await sekali.publish({ topic: 'mails', payload: mail, timestamp: new Date(), run_at: null })
     sekali.work('mails', async () => ({ topic: 'sent', payload: mail }))
-    sekali.work('mails', old)
     sekali.topic<Mail>('mails').work({ group: 'g' }, handler)
     await handler(messageOf(mail), new AbortController())
     const invoices = sekali.topic('invoices', z.object({ amount: z.number(), due: z.coerce.date() }))

@@ -261,11 +261,9 @@ describe('its commands and its test cluster', () => {
       `import { equal } from 'node:assert/strict'
       import { test } from 'node:test'
       import { Sekali } from 'sekali'
-      import { Sekali as SekaliOfFirstRelease } from 'sekali/client'
       import { startCluster } from 'sekali/testing'
 
       test('stored once, though the node was killed in between', async () => {
-        equal(Sekali, SekaliOfFirstRelease)
         const cluster = await startCluster()
         const sekali = new Sekali({ nodes: cluster.nodes })
         const publish = async () => (await sekali.publish({ topic: 'orders', event_id: 'o-1' })).outcome

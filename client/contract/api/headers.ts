@@ -36,7 +36,7 @@ export const FORGOTTEN_HEADER = 'sekali-forgotten-to'
  */
 export const PREFER_FORGOTTEN = 'tell-forgotten'
 
-/** The longest pause between two heartbeats of a stream, in ms. Without it, SUBSCRIBE_HEARTBEAT_MS. */
+/** The longest pause between two heartbeats of a stream, in ms. */
 export const HEARTBEAT_HEADER = 'sekali-heartbeat-ms'
 
 /** For a while after the members have changed: all of them, as `n1=URL n2=URL`. Needs a token. */

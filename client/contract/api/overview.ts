@@ -26,22 +26,19 @@ export const nodeReportSchema = z
     ...countFields,
     standing: standingSchema,
     rebuilding: z.boolean().meta({ description: 'Another node is filling its store again.' }),
-    ready: z.boolean().optional().meta({
-      description: 'True if it can serve requests. Nodes of older versions do not have this field.',
-    }),
+    ready: z
+      .boolean()
+      .optional()
+      .meta({ description: 'True if it can serve requests. Absent while it restores a backup.' }),
     digest: digestSchema.meta({ description: 'At applied_index.' }),
-    state_digest: digestSchema.optional().meta({ description: 'Older releases do not tell it.' }),
+    state_digest: digestSchema,
     fsync: z.boolean(),
     copy: copyProgressSchema.optional(),
     // Network file systems report exabytes, which are no safe integer.
-    disk_free_bytes: z
-      .number()
-      .nonnegative()
-      .optional()
-      .meta({ description: 'Older releases do not tell it.' }),
+    disk_free_bytes: z.number().nonnegative().optional(),
     packed: z.object({ logical_bytes: count, stored_bytes: count }).optional().meta({
       description:
-        'Its packed events: their size as they were published, and compressed. Older releases do not pack.',
+        'Its packed events: their size as they were published, and compressed. Absent while it restores a backup.',
     }),
   })
   .meta({ id: 'NodeReport', description: 'The report of a node about itself, at one moment.' })
@@ -72,7 +69,7 @@ export const overviewNodeSchema = z
         'How many committed entries it lacks, according to the leader. Null if nobody knows.',
     }),
     counts: z.boolean().meta({ description: 'True if it votes and counts towards a majority.' }),
-    membership: membershipSchema.optional(),
+    membership: membershipSchema,
     ...healthFields,
     digest_check: z
       .object({
@@ -120,10 +117,10 @@ export const overviewSchema = z
     leader_id: z.string().nullable(),
     topics_total: count,
     nodes: z.array(overviewNodeSchema).meta({ description: 'Voters and learners.' }),
-    voters: z.array(z.string()).optional().meta({
-      description: 'Those of a majority, also if they are leaving. In older versions, all nodes.',
+    voters: z.array(z.string()).meta({
+      description: 'Those of a majority, also if they are leaving.',
     }),
-    may_fail: mayFailSchema.optional(),
+    may_fail: mayFailSchema,
     waiting: z.array(z.string()).optional().meta({
       description: 'Nodes that are connected, but not added.',
     }),

@@ -1,5 +1,4 @@
-// Two query parameters with which a client limits where and when a request may take effect. They are
-// no headers, because a node of an older release refuses an unknown parameter, but ignores a header.
+// Two query parameters with which a client limits where and when a request may take effect.
 
 import { z } from 'zod'
 

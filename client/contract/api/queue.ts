@@ -40,8 +40,6 @@ export const REASON_LENGTH_MAX = 200
 export const RATE_COUNT_MAX = 1_000_000
 export const RATE_SECONDS_MAX = 86_400
 export const REPLAY_NAME_LENGTH_MAX = 64
-/** @deprecated `waiting` of a group has no limit any more. */
-export const WAITING_COUNTED_MAX = 10_000
 
 const topic = textSchema(
   patternFault,
@@ -141,9 +139,8 @@ export const groupSchema = z
     fair: z.boolean().optional(),
     paused: z.boolean().optional(),
     rate: rateSchema.optional(),
-    scheduled: z.int().nonnegative().optional().meta({
-      description:
-        'Messages whose run_at has not come. Nodes of older versions do not have this field.',
+    scheduled: z.int().nonnegative().meta({
+      description: 'Messages whose run_at has not come.',
     }),
     waiting: z.int().nonnegative().meta({
       description: 'How many messages wait for a worker.',
@@ -154,9 +151,8 @@ export const groupSchema = z
       .nonnegative()
       .meta({ description: 'Failed messages that wait to be tried again.' }),
     dead: z.int().nonnegative(),
-    forgotten: z.int().nonnegative().optional().meta({
-      description:
-        'Messages whose events were forgotten before they were done. Nodes of older versions do not have this field.',
+    forgotten: z.int().nonnegative().meta({
+      description: 'Messages whose events were forgotten before they were done.',
     }),
     oldest_seconds: z.number().nonnegative().nullable().meta({
       description:
@@ -253,13 +249,12 @@ export const messageSchema = z
       description:
         'For ack and nack. Other events have the same position in other shards, and after a restore.',
     }),
-    key: z.string().optional().meta({
+    key: z.string().meta({
       description:
-        'The idempotency key for other systems: the same in each delivery, and different for each event. Nodes of older versions do not have this field.',
+        'The idempotency key for other systems: the same in each delivery, and different for each event.',
     }),
-    received_at: z.string().optional().meta({
-      description:
-        'When a node received the event. Nodes of older versions do not have this field.',
+    received_at: z.string().meta({
+      description: 'When a node received the event.',
     }),
     run_at: storedRunAtSchema,
     replay: z
@@ -401,12 +396,10 @@ export const extendAnswerSchema = z
   .meta({ id: 'ExtendAnswer' })
 
 export const LEGACY_RESULTS_MAX = 1_000
-/** `GROUP/POSITION/N`, or `GROUP/SHARD:POSITION/N` for a message of another shard. */
-export const LEGACY_RESULT_ID = /\/(\d+:)?(\d+)\/\d+$/
 
 const legacyResultSchema = z.strictObject({
   topic: topicSchema,
-  event_id: eventIdSchema.refine((id) => LEGACY_RESULT_ID.test(id), 'must be GROUP/POSITION/N'),
+  event_id: eventIdSchema,
   received_at: timestampSchema.meta({ description: 'That of the message.' }),
   has_timestamp: z.boolean().default(false).meta({
     description: 'True if the worker sets the timestamp of this result itself.',
@@ -418,12 +411,7 @@ export const legacyResultsRequestSchema = z
   .meta({ id: 'LegacyResultsRequest' })
 
 export const legacyResultsAnswerSchema = z
-  .object({
-    stored: z.array(z.boolean().nullable()).meta({
-      description:
-        'For each: true if the event with this id is a result of this message. Null: only if it has the same content.',
-    }),
-  })
+  .object({ stored: z.array(z.literal(false)) })
   .meta({ id: 'LegacyResultsAnswer' })
 
 export const deadQuerySchema = z.object({
@@ -524,7 +512,6 @@ export type GroupSettings = z.input<typeof groupSettingsSchema>
 export type Group = z.infer<typeof groupSchema>
 export type GroupsAnswer = z.infer<typeof groupsAnswerSchema>
 export type Message = z.infer<typeof messageSchema>
-export type LegacyResult = z.infer<typeof legacyResultSchema>
 export type ConsumeRequest = z.input<typeof consumeRequestSchema>
 export type ConsumeAnswer = z.infer<typeof consumeAnswerSchema>
 export type AckRequest = z.input<typeof ackRequestSchema>

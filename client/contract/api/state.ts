@@ -101,10 +101,9 @@ export const statsSchema = z
                 'How often the node found damage since its start, and built its store again.',
             }),
           })
-          .optional()
+
           .meta({
-            description:
-              'The node reads its whole store again and again, to find damage. Nodes of older versions do not have this field.',
+            description: 'The node reads its whole store again and again, to find damage.',
           }),
         event_loop_delay_ms: z
           .object({
@@ -112,10 +111,9 @@ export const statsSchema = z
             p99: z.number().nonnegative(),
             max: z.number().nonnegative(),
           })
-          .optional()
+
           .meta({
-            description:
-              'How late timers were in the last minute. Nodes of older versions do not have this field.',
+            description: 'How late timers were in the last minute.',
           }),
       })
       .meta({ description: 'Values of this node only. They are not replicated.' }),
@@ -163,8 +161,8 @@ export const memberHealthSchema = z
   })
 export type MemberHealth = z.infer<typeof memberHealthSchema>
 
-/** Nodes of older versions do not have these fields. */
 export const healthFields = {
+  /** A waiting node has none. */
   health: memberHealthSchema.optional(),
   unreachable_from: z.string().optional(),
 }
@@ -190,8 +188,7 @@ export const memberSchema = z
     }),
     counts: z.boolean().meta({ description: 'True if it votes and counts towards a majority.' }),
     recently_active: z.boolean(),
-    /** Nodes of older versions do not have this field. All their members are voters. */
-    membership: membershipSchema.optional(),
+    membership: membershipSchema,
     ...healthFields,
     copy: copyProgressSchema.optional(),
   })
@@ -210,9 +207,9 @@ export const clusterSchema = z
       description: 'The version of the log format that the cluster uses. It never falls.',
     }),
     members: z.array(memberSchema),
-    may_fail: mayFailSchema.optional(),
-    copies: copiesSchema.optional(),
-    voters_min: count.optional().meta({
+    may_fail: mayFailSchema,
+    copies: copiesSchema,
+    voters_min: count.meta({
       description:
         'Two members are one voter and a learner if this is 1, and two voters if it is 2.',
     }),

@@ -18,10 +18,7 @@ import { CHUNK_BYTES_MAX, type Decompress, expandedChunk, viewOf } from './compr
 
 export const BACKUP_MEDIA_TYPE = 'application/octet-stream'
 
-/**
- * In each response of GET /backup: the id of the cluster, or nothing while it has none. A node of an
- * older release omits the header, and also sends content that is forgotten but not yet purged.
- */
+/** In each response of GET /backup: the id of the cluster, or nothing while it has none. */
 export const CLUSTER_HEADER = 'sekali-cluster'
 
 /** In a request of GET /backup: the newest format that the client reads. Without it, that is 2. */

@@ -62,7 +62,7 @@ export class Groups {
    * @param {Counted} response
    * @param {number} first the interval at which it begins
    */
-  merge({ counts, by_level, groups, other, unlisted_max }, first = 0) {
+  merge({ counts, by_level, groups, other, unlisted_max = 0 }, first = 0) {
     for (const [place, count] of counts.entries())
       this.counts[first + place] = (this.counts[first + place] ?? 0) + count
     if (groups === undefined) {
@@ -77,12 +77,10 @@ export class Groups {
       group.missedMax += (series.count_max ?? series.count) - series.count
       group.example ??= series.example
     }
-    // An older node gives no bound.
-    const unlistedMax = unlisted_max ?? other?.count ?? 0
     const listed = new Set(groups.map(({ value }) => value))
     for (const [value, group] of this.byValue)
-      if (value !== null && !listed.has(value)) group.missedMax += unlistedMax
-    this.#unlistedMax += unlistedMax
+      if (value !== null && !listed.has(value)) group.missedMax += unlisted_max
+    this.#unlistedMax += unlisted_max
     this.#evictRarest()
   }
 

@@ -89,9 +89,11 @@ export function bytesOf(events: readonly EncodedEvent[]): number {
 const OPTIONAL = ['source', 'timestamp', 'payload', 'run_at', 'delay_sec'] as const
 const FIELDS: ReadonlySet<string> = new Set(['topic', 'event_id', ...OPTIONAL])
 
+export const isEventField = (name: string): boolean => FIELDS.has(name)
+
 /** Has the rules of eventSchema. It needs less time, and each publish calls it for each field. */
 function faultOf(field: string, value: unknown): string | null {
-  if (!FIELDS.has(field)) return 'is not a field of an event'
+  if (!isEventField(field)) return 'is not a field of an event'
   if (value === undefined || value === null) {
     if (field === 'event_id') return `is ${value}; to get a new id, leave out the field`
     return field === 'topic' ? 'is missing' : null // JSON leaves out the other fields

@@ -1,7 +1,6 @@
 // The filters that all searches share, and their form as query parameters.
 
 import { isObject } from '../../contract/is-object.ts'
-import { SekaliError } from '../../errors.ts'
 import { type Rule, type Rules, text } from './options.ts'
 
 /** A Date, or a text in the format of RFC 3339. It is compared with the timestamps of the events. */
@@ -84,19 +83,4 @@ export function filterQuery(filters: Filters & { readonly until?: Time }) {
       ? (where as readonly string[])
       : Object.entries(where).map(([path, value]) => `${path}:${value}`),
   }
-}
-
-/** The refusal of a node that lacks a feature, with its cause. The code stays. */
-export function needsUpgrade({ code, facts, message }: SekaliError, feature: string): SekaliError {
-  const detail = `the node runs an older release, which lacks ${feature}; upgrade the nodes (${message})`
-  return new SekaliError(code, detail, facts)
-}
-
-/** The client sends only parameters of the contract. So a node that does not know one is older. */
-export const isUnknownParameter = ({ code, message }: SekaliError): boolean =>
-  code === 'bad_parameter' && message.endsWith('is not known here')
-
-export function explainUnknownFilter(error: unknown): never {
-  const isUnknown = error instanceof SekaliError && isUnknownParameter(error)
-  throw isUnknown ? needsUpgrade(error, 'this filter') : error
 }

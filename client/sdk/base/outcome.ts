@@ -15,7 +15,7 @@ export interface Published extends PublishResult {
 }
 
 /** Only PUT and DELETE /members/ID respond with these. */
-export type MemberCode = 'not_connected' | 'id_was_removed' | 'would_lose_majority'
+type MemberCode = 'not_connected' | 'id_was_removed' | 'would_lose_majority'
 
 /** A publish rejects with this. With the code `outcome_unknown` the events may be stored or not. */
 export class PublishError extends SekaliError {

@@ -270,6 +270,5 @@ function frozen(value: unknown): unknown {
   return value
 }
 
-/** The public type, which the variant for shards has, too. Programs may also write `typeof Cache`. */
+/** The public type, which the variant for shards has, too. */
 export type CacheCalls = Pick<Cache, keyof Cache>
-export declare const CacheCalls: typeof Cache

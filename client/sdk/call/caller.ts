@@ -5,7 +5,6 @@ import type { ErrorCode } from '../../contract/api/error-codes.ts'
 import { FIRST_HISTORY, HEADERS } from '../../contract/api/headers.ts'
 import { spansShards } from '../../contract/api/shards.ts'
 import type { SekaliError } from '../../errors.ts'
-import { isUnknownParameter } from '../base/filters.ts'
 import { guarded } from '../base/guarded.ts'
 import { type HttpAnswer, type HttpRequest, wasNeverSent } from '../platform/transport.ts'
 import { Discovery, rosterSchema } from './discovery.ts'
@@ -348,23 +347,9 @@ export class Caller {
     this.failed(tries, cause, call.writes === true && mayHaveEffect(error), pauseMs)
   }
 
-  #isFinal({ call, span, tries }: Attempt, error: SekaliError): boolean {
+  #isFinal({ call, span }: Attempt, error: SekaliError): boolean {
     if (span.outlastsRefusals && !isFaultOfEvent(error)) return false
-    if (meaningOf(error) !== 'wrong' && error.code !== call.final) return false
-    return !this.#mayFindNewer(call, error, tries)
-  }
-
-  /**
-   * In a rolling upgrade, another node may know the route or the parameter of a read. The roster offers all
-   * other nodes before this one again, so its second refusal is final.
-   */
-  #mayFindNewer({ method, node: only }: Call<unknown>, error: SekaliError, tries: Tries): boolean {
-    if (method !== 'GET' || only !== undefined) return false
-    if (error.code !== 'not_found' && !isUnknownParameter(error)) return false
-    const { outdated, wasServed, node } = tries
-    if (outdated.has(node!) && !wasServed) return false
-    outdated.add(node!)
-    return this.roster.nodes.some((other) => !outdated.has(other))
+    return meaningOf(error) === 'wrong' || error.code === call.final
   }
 
   #abandon(attempt: Attempt): void {

@@ -32,10 +32,8 @@ interface Check {
 }
 
 export class Identity {
-  /** Null before the first response, and in a cluster of release 0.7. */
+  /** Null before the first response, and while the cluster has none. */
   name: string | null = null
-  /** False if the nodes may not know the parameter `session`. Before the first response, the client tries. */
-  hasSessions = true
   readonly #options: IdentityOptions
   readonly #warnedOf = new Set<string>()
   #tenure: AbortController
@@ -63,7 +61,6 @@ export class Identity {
   /** For a node that has served this client. One that refuses it may belong to anybody. */
   noteOwn({ header }: HttpAnswer): void {
     this.name ??= header(HEADERS.identity)
-    this.hasSessions = this.name !== null
     this.#hasOwnResponded = true
   }
 
@@ -119,7 +116,6 @@ export class Identity {
     const { ports, warn, onMove } = this.#options
     const ended = this.#tenure
     this.name = name
-    this.hasSessions = name !== null
     this.#tenure = sharedController(ports)
     this.#warnedOf.clear()
     onMove()

@@ -2,7 +2,7 @@
 // than a healthy node ever is, the call goes on at another node.
 
 import { HEARTBEAT_HEADER } from '../../contract/api/headers.ts'
-import { SUBSCRIBE_HEARTBEAT_MS } from '../../contract/api/limits.ts'
+import { STREAM_HEARTBEAT_MS } from '../../contract/api/limits.ts'
 import { START_EVENT } from '../../contract/api/subscribe.ts'
 import type { ByteStream, HttpAnswer } from '../platform/transport.ts'
 import type { Caller } from './caller.ts'
@@ -53,12 +53,10 @@ export async function* streamsOf<Item>(
     for (;;) {
       const call = { method: 'GET', path, streams: true, read } as const
       const { stream, heartbeatMs } = await caller.call(call, span, tries)
-      tries.wasServed = true
-      tries.outdated.clear()
       try {
         yield itemsOf(
           stream,
-          silenceMs ?? HEARTBEATS_MISSED_MAX * (heartbeatMs || SUBSCRIBE_HEARTBEAT_MS),
+          silenceMs ?? HEARTBEATS_MISSED_MAX * (heartbeatMs || STREAM_HEARTBEAT_MS),
         )
       } finally {
         stream.close()

@@ -68,10 +68,6 @@ export class Tries {
     { readonly barredUntilMs: number; readonly cause: unknown }
   >()
   refusals: Tally | null = null
-  /** The nodes whose release is too old for the call. */
-  readonly outdated = new Set<KnownNode>()
-  /** True once a node has served this stream. It is then worth waiting for that node. */
-  wasServed = false
 
   get hasTimedOut(): boolean {
     return isTimeout(this.last?.cause)

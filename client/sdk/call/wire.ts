@@ -53,9 +53,9 @@ export class Wire {
     sent: Sent = {},
   ): Promise<HttpAnswer> {
     const send = (): Promise<HttpAnswer> => {
-      const { name, hasSessions } = this.identity
+      const { name } = this.identity
       let path = name === null ? request.path : withParameter(request.path, IF_IDENTITY, name)
-      if (isFenced && hasSessions) {
+      if (isFenced) {
         sent.session = this.#session.text
         path = withParameter(path, SESSION, sent.session)
       }
@@ -80,11 +80,10 @@ export class Wire {
   }
 
   /** True if a node of this cluster has refused only the identity or session. The next request has others. */
-  wasOutdated({ session }: Sent, { code, facts }: SekaliError): boolean {
+  wasOutdated({ session }: Sent, { facts }: SekaliError): boolean {
     if (facts.field === IF_IDENTITY) return true
     if (facts.field !== SESSION || session === undefined) return false
-    if (code === 'bad_parameter') this.identity.hasSessions = this.identity.name !== null
-    else this.#session.noteRefusal(session, facts.generation)
+    this.#session.noteRefusal(session, facts.generation)
     return true
   }
 

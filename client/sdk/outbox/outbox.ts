@@ -2,7 +2,6 @@
 // process has left them, or their call has given up. The backlog of their shard sends these orphans.
 
 import { SekaliError } from '../../errors.ts'
-import { RefusedError } from '../../publisher.ts'
 import { type EncodedEvent, withFixedTime } from '../base/encode.ts'
 import { warn } from '../base/guarded.ts'
 import { PublishError } from '../base/outcome.ts'
@@ -101,7 +100,7 @@ export class Outbox implements Keeper {
       try {
         const parsed = events.map(({ json }) => connection.payloads.parseEvent(json))
         const results = events.map(() => null)
-        await onRefused(new RefusedError(new PublishError(error, index, parsed, results)))
+        await onRefused(new PublishError(error, index, parsed, results))
         return
       } catch (thrown) {
         warn('onRefused has failed', thrown)
@@ -113,12 +112,8 @@ export class Outbox implements Keeper {
     connection.warn(`has moved ${what}, because of ${error.code}: ${error.message}`)
   }
 
-  count(): Promise<number> {
-    return this.#opener.whenOpen(this.#options.connection.span(), async ({ kept }) => kept.size)
-  }
-
   async flush(): Promise<void> {
-    await this.count()
+    await this.#opener.whenOpen(this.#options.connection.span(), async () => {})
     if (this.#orphans.size > 0 && !this.#closing.signal.aborted) {
       if (this.#failure !== null) throw this.#failure.error
       this.#drained ??= Promise.withResolvers()

@@ -2,8 +2,8 @@
 // where there is a disk.
 
 import type { SekaliError } from '../../errors.ts'
-import type { RefusedError } from '../../publisher.ts'
 import type { EncodedEvent } from '../base/encode.ts'
+import type { PublishError } from '../base/outcome.ts'
 import type { Connection } from '../call/connection.ts'
 import type { Span } from '../call/span.ts'
 import type { Sender } from './sender.ts'
@@ -37,7 +37,7 @@ export interface KeeperOptions {
   readonly file: string
   readonly connection: Connection
   readonly routes: Routes
-  readonly onRefused: ((error: RefusedError) => unknown) | undefined
+  readonly onRefused: ((error: PublishError) => unknown) | undefined
 }
 
 export interface Keeper {
@@ -49,7 +49,6 @@ export interface Keeper {
   adopt(numbers: readonly number[], shard?: number): void
   /** For refused events whose call does not learn of it. Resolves when the program or a file has them. */
   report(events: readonly KeptEvent[], error: SekaliError, index: number): Promise<void>
-  count(): Promise<number>
   /** Resolves when all adopted events are gone. Rejects if the client is closed before that. */
   flush(): Promise<void>
   close(): Promise<void>

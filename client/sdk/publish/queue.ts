@@ -44,18 +44,17 @@ export class PublishQueue {
     this.#connection = connection
     this.#shards = shards
     this.#senders = (shards?.all ?? [{ connection }]).map((one) => new Sender(one.connection))
-    if (options.inOrder) this.keepOrder()
+    if (options.inOrder) this.#keepOrder()
     if (options.outbox !== undefined) this.#loading = this.#load(options.outbox, options)
     this.#loading?.catch(() => {}) // each publish reports this error itself
   }
 
-  /** From now on, events are stored in the order of the calls. */
-  keepOrder(): void {
+  #keepOrder(): void {
     this.#isOrdered = true
     for (const sender of this.#senders) sender.isOrdered = true
     if (!this.#connection.ports.isolatesCalls) return
     const all = this.#shards?.all ?? [{ connection: this.#connection }]
-    this.#turns ??= new Turns(this.#connection.ports, () => {
+    this.#turns = new Turns(this.#connection.ports, () => {
       for (const { connection } of all) connection.caller.fence()
     })
   }
@@ -90,11 +89,6 @@ export class PublishQueue {
     if (call.failed.length === 0) return call.results as Published[]
     if (call.isKept) await this.#settleRefusals(call)
     throw call.errorOf(this.#connection.payloads)
-  }
-
-  /** How many events are in the outbox. */
-  async count(): Promise<number> {
-    return (await this.#loading)?.count() ?? 0
   }
 
   /** Resolves when the outbox has sent the events for which no call waits. */

@@ -20,7 +20,7 @@ import type { Ports } from '../call/ports.ts'
 import { parseRetryAfter } from '../call/retry.ts'
 import { Span } from '../call/span.ts'
 import { Nack } from '../work/failures.ts'
-import type { KeyedHandler, KeyedMessage } from '../work/work-options.ts'
+import type { JobContext } from '../work/work-options.ts'
 import type { Work, Worker } from '../work/worker.ts'
 import { Breaker, type Outcome } from './breaker.ts'
 import { Endpoint, networkFailure, type Reply } from './endpoint.ts'
@@ -37,8 +37,6 @@ export class PushError extends Error {
     this.status = status
   }
 }
-
-type Context = Parameters<KeyedHandler>[1]
 
 /** Whatever parser the client has, the endpoint gets the text that was published. */
 const AS_TEXT = new PayloadJson({ parsePayload: (json) => ({ json }) })
@@ -90,7 +88,7 @@ export class Pusher {
     })
   }
 
-  async #deliver(message: KeyedMessage, context: Context): Promise<void> {
+  async #deliver(message: Message, context: JobContext): Promise<void> {
     const id = this.#idOf(message)
     let reply = await this.#send(id, message, context)
     // Only a refusal can tell us the endpoint's rate, so the first one costs the message no try.
@@ -102,7 +100,7 @@ export class Pusher {
   }
 
   /** One request, when the breaker admits it. */
-  async #send(id: string, message: Message, { signal: lost, isStale }: Context): Promise<Reply> {
+  async #send(id: string, message: Message, { signal: lost, isStale }: JobContext): Promise<Reply> {
     const span = new Span(this.#ports, PUSH_HOLD_MS_MAX, [lost, this.worker.stopping])
     const leave = await this.#breaker.enter(span).catch(() => {
       lost.throwIfAborted()
@@ -128,14 +126,10 @@ export class Pusher {
     }
   }
 
-  #idOf(message: KeyedMessage): string {
-    try {
-      if (!message.new_results) return `msg_${message.key}`
-      // A name may have characters that a header or the signature does not allow.
-      return `msg_${message.key}_${bytesToHex(sha256(utf8ToBytes(message.replay!)).subarray(0, 8))}`
-    } catch (error) {
-      throw this.#end(error as Error) // No message of an older node has a key.
-    }
+  #idOf(message: Message): string {
+    if (!message.new_results) return `msg_${message.key}`
+    // A name may have characters that a header or the signature does not allow.
+    return `msg_${message.key}_${bytesToHex(sha256(utf8ToBytes(message.replay!)).subarray(0, 8))}`
   }
 
   async #post(id: string, message: Message, lost: AbortSignal): Promise<Reply> {

@@ -24,7 +24,7 @@ import { checked, type Rules } from '../base/options.ts'
 import { CALL_OPTIONS, type CallOptions, type Connection } from '../call/connection.ts'
 import type { Span } from '../call/span.ts'
 import { Tries } from '../call/tries.ts'
-import { type GroupNames, type GroupSetup, readGroup, refuses, setUpGroup } from '../work/set-up.ts'
+import { type GroupNames, type GroupSetup, readGroup, setUpGroup } from '../work/set-up.ts'
 import { type AtHomes, type Home, inEach, inShard, isMissingGroup } from './homes.ts'
 import {
   DISCARD_OPTIONS,
@@ -144,8 +144,7 @@ export class ConsumerGroup {
   /** Runs the messages of a state now: those that you name, or all that the group has room for. */
   redrive(options: RedriveOptions = {}): Promise<Steered> {
     const counted = redriveAnswerSchema.transform(({ redriven }) => redriven)
-    const state = options.state ?? 'dead'
-    const fields = state === 'dead' ? {} : { state } // Older nodes refuse the field.
+    const fields = { state: options.state ?? 'dead' }
     return this.#steer({ action: 'redrive', fields, counted }, options, REDRIVE_OPTIONS)
   }
 
@@ -227,16 +226,9 @@ export class ConsumerGroup {
   }
 
   async #change(name: string, settings: GroupSetup, options: CallOptions): Promise<void> {
-    await this.#inEach(name, options, async ({ connection }, span) => {
-      try {
-        await setUpGroup(connection, this.#names, { ...settings, createsGroup: false }, span)
-      } catch (error) {
-        if (!refuses(error, 'create_group')) throw error
-        // An older node would create a misspelled group, and report success.
-        await readGroup(connection, this.#names, span)
-        await setUpGroup(connection, this.#names, settings, span)
-      }
-    })
+    await this.#inEach(name, options, ({ connection }, span) =>
+      setUpGroup(connection, this.#names, { ...settings, createsGroup: false }, span),
+    )
   }
 
   async #steer<Options extends WhichMessages>(

@@ -1,7 +1,6 @@
 // Sends a call about a topic or pattern to each shard that can have it.
 
 import { SekaliError } from '../../errors.ts'
-import { isUnknownParameter, needsUpgrade } from '../base/filters.ts'
 import type { Connection } from '../call/connection.ts'
 import type { Span } from '../call/span.ts'
 import type { InShard } from './queue-types.ts'
@@ -48,25 +47,8 @@ export function withNote(cause: unknown, note: string): unknown {
   return new SekaliError(cause.code, `${cause.message} (${note})`, cause.facts, { cause })
 }
 
-/** The client has checked these fields, so only an older node refuses them. */
-const NEW_FIELDS: readonly unknown[] = [
-  'paused',
-  'rate',
-  'state',
-  'exclusive',
-  'change_order',
-  'preview',
-]
-
 function explained(error: unknown): unknown {
-  if (!(error instanceof SekaliError)) return error
-  if (
-    error.code === 'not_found' ||
-    isUnknownParameter(error) ||
-    NEW_FIELDS.includes(error.facts.field)
-  )
-    return needsUpgrade(error, 'this call')
-  if (error.code !== 'outcome_unknown') return error
+  if (!(error instanceof SekaliError && error.code === 'outcome_unknown')) return error
   const detail = 'the call may or may not have taken effect; repeat it'
   return new SekaliError(error.code, detail, error.facts, { cause: error })
 }

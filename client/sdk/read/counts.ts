@@ -13,8 +13,7 @@ import {
   type Histogram,
   histogramSchema,
 } from '../../contract/api/search.ts'
-import { SekaliError } from '../../errors.ts'
-import { explainUnknownFilter, filterQuery, needsUpgrade } from '../base/filters.ts'
+import { filterQuery } from '../base/filters.ts'
 import type { Connection, Query } from '../call/connection.ts'
 import type { EventCounts, FieldCounts, FieldsQuery, HistogramQuery } from '../client-options.ts'
 import { read } from './reads.ts'
@@ -98,10 +97,6 @@ export async function eachResponse<Schema extends z.ZodType<{ next: string | nul
 ): Promise<void> {
   const ending = new AbortController()
   const signal = AbortSignal.any([ending.signal, ...(query.signal ? [query.signal] : [])])
-  const explain = (error: unknown): never => {
-    if (!(error instanceof SekaliError && error.status === 404)) explainUnknownFilter(error)
-    throw needsUpgrade(error, route === 'fields' ? 'counts of fields' : 'histograms')
-  }
   const allOf = async (connection: Connection): Promise<void> => {
     let after: string | null | undefined
     do {
@@ -110,7 +105,7 @@ export async function eachResponse<Schema extends z.ZodType<{ next: string | nul
         { ...filterQuery(query), ...own, after },
         { ...query, signal },
       )
-      const response = await connection.ask(`GET /${route}`, schema, wanted).catch(explain)
+      const response = await connection.ask(`GET /${route}`, schema, wanted)
       connection.caller.shardCheck.need(query.topic)
       take(response)
       after = response.next

@@ -5,10 +5,9 @@
 // are the same on every node, so no event is missing and none comes twice. It has no deadline.
 
 import { type StoredEvent, storedEventSchema } from '../../contract/api/event.ts'
-import { FIRST_HISTORY } from '../../contract/api/headers.ts'
 import { START_EVENT, startSchema } from '../../contract/api/subscribe.ts'
 import { SekaliError } from '../../errors.ts'
-import { explainUnknownFilter, FILTER_OPTIONS, type Filters, filterQuery } from '../base/filters.ts'
+import { FILTER_OPTIONS, type Filters, filterQuery } from '../base/filters.ts'
 import { lossReporter, type OnForgotten } from '../base/forgotten.ts'
 import { callback, checked, duration, type Rules, text, whole } from '../base/options.ts'
 import { CALL_OPTIONS, type CallOptions, type Connection, pathOf } from '../call/connection.ts'
@@ -27,7 +26,7 @@ export interface FollowQuery extends Filters {
   readonly signal?: AbortSignal
   /**
    * If a node is silent for this time, another one is used. By default 5 s, in which a healthy
-   * node sends two heartbeats; with nodes of release 0.7, 37.5 s.
+   * node sends two heartbeats.
    */
   readonly silenceMs?: number
   /**
@@ -91,7 +90,7 @@ export async function* eventsAndHistories(
       if (connection.isClosed) return
       const shared = sharedPositionOf(error)
       const { position, returned } = cursor
-      if (shared < (returned ?? 0) || shared >= (position ?? 0)) explainUnknownFilter(error)
+      if (shared < (returned ?? 0) || shared >= (position ?? 0)) throw error
       // Only heartbeats have led beyond it.
       cursor.position = shared
     }
@@ -113,19 +112,11 @@ async function* itemsAfter(
   const { caller, tenure } = connection
   // "From now on" leaves out what this client has already seen, although a node may lag behind that.
   const seen = query.since === undefined ? caller.position : 0
-  let asked: string | null = null
-  const path = (): string => {
-    const { position, history } = cursor
-    // The oldest releases refuse the parameter, but their clusters have only the first history.
-    const isPlain = history === FIRST_HISTORY && caller.history === FIRST_HISTORY
-    asked = history === '' || isPlain ? null : history
-    return pathOf('/subscribe', { ...filters, after: position, history: asked })
-  }
+  const path = (): string =>
+    pathOf('/subscribe', { ...filters, after: cursor.position, history: cursor.history || null })
   const call = { path, silenceMs: query.silenceMs, parse }
   for await (const items of streamsOf(caller, call, connection.spanUntilClosed(query.signal))) {
     caller.shardCheck.need(query.topic)
-    // Let the cluster check the position.
-    if (asked === null && cursor.history !== '' && cursor.history !== caller.history) continue
     cursor.history = caller.history
     yield cursor.history
     for await (const { upTo, event, text, forgottenTo } of items) {

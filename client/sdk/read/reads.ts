@@ -9,7 +9,7 @@ import {
   type TopicsPage,
   topicsPageSchema,
 } from '../../contract/api/read.ts'
-import { explainUnknownFilter, filterQuery } from '../base/filters.ts'
+import { filterQuery } from '../base/filters.ts'
 import { lossReporter } from '../base/forgotten.ts'
 import { checked } from '../base/options.ts'
 import type { Connection, Query } from '../call/connection.ts'
@@ -41,16 +41,11 @@ export async function* eventsPages(
   const filters = filterQuery(options)
   const reportLoss = lossReporter(options.onForgotten)
   let after: string | number | null | undefined = options.after
-  /** The history that `after` belongs to. Empty if it is not known. */
-  let history = ''
-  const ask = (check: Query = {}): Promise<EventsPage> => {
-    const wanted = read(connection, { ...filters, after, limit, order, sort, ...check }, options)
-    return connection.ask('GET /events', eventsPageSchema, wanted).catch(explainUnknownFilter)
-  }
+  /** The history that `after` belongs to, once a page has shown it. */
+  let history: string | undefined
   do {
-    let page = await ask()
-    // Nodes of older releases refuse the parameter, so it is sent only when the history has changed.
-    if (history !== '' && history !== connection.caller.history) page = await ask({ history })
+    const wanted = read(connection, { ...filters, after, limit, order, sort, history }, options)
+    const page: EventsPage = await connection.ask('GET /events', eventsPageSchema, wanted)
     history = connection.caller.history
     connection.caller.shardCheck.need(topic)
     if (page.forgotten_to !== undefined) reportLoss(page.forgotten_to)

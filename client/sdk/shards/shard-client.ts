@@ -9,7 +9,6 @@ import type { RetentionCalls } from '../retention/retention.ts'
 
 export interface ShardClient {
   readonly history: string
-  readonly nodes: readonly string[]
   readonly retention: RetentionCalls
   cache(options?: CacheOptions): CacheCalls
   lock(resource: string, options?: LockOptions): Promise<Lock>

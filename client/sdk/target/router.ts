@@ -22,12 +22,8 @@ export function router(
   publish: OtherShards['publish'],
 ): Target {
   const othersOf = (own: number): OtherShards => ({
-    own,
     publish,
-    async connectionOf(topic, span) {
-      const shard = (await shards.map(span)).of(topic) ?? own
-      return shard === own ? null : shards.all[shard]!.connection
-    },
+    has: async (topic, span) => ((await shards.map(span)).of(topic) ?? own) !== own,
   })
   return {
     retention: shardedRetention(shards),

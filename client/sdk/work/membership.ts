@@ -1,4 +1,4 @@
-// The requests of a consumer to its group, in the form that the release of the node understands.
+// The requests of a consumer to its group.
 //
 // A worker creates its group only when it starts. A group that it created again later would have the
 // default settings, and deliver all history once more.
@@ -20,18 +20,14 @@ import { Span } from '../call/span.ts'
 import type { Held, Renewal } from '../locks/leases.ts'
 import type { HowBack } from './failures.ts'
 import type { Home, WorkerParts } from './parts.ts'
-import { type GroupNames, type GroupSetup, readGroup, refuses, setUpGroup } from './set-up.ts'
+import { type GroupNames, type GroupSetup, readGroup, setUpGroup } from './set-up.ts'
 import type { Job } from './work-options.ts'
 
-/** After this time, the nodes may have been upgraded. */
-const OLD_NODE_MS = 60_000
 /** For so long, a delivery or a read of the group counts as current. */
 const FRESH_MS = 1_000
 const LOOK_MS_MAX = 3_000
 /** A stop waits so long to learn whether its last poll has taken messages. */
 const LAST_POLL_MS = 1_000
-/** Nodes before 0.7 cannot wait for a message without taking it, so they are asked this often. */
-const OLD_NODE_POLL_MS = 250
 
 type Wanted = Omit<ConsumeRequest, keyof GroupNames> & { readonly wait_sec: number }
 
@@ -39,8 +35,6 @@ export class Membership {
   readonly #connection: Connection
   readonly #parts: WorkerParts
   readonly #names: GroupNames
-  #hasJoined = false
-  #oldUntilMs = Number.NEGATIVE_INFINITY
   #seen: { readonly atMs: number; readonly group: Promise<Group | 'removed' | 'unknown'> } | null =
     null
 
@@ -81,10 +75,7 @@ export class Membership {
   /** Resolves when a message may be available. */
   awaitMessages(wait_sec: number, skip_suspects: boolean): Promise<unknown> {
     return this.#until(this.#parts.stopping, (span) =>
-      this.#consume({ max: 0, wait_sec, skip_suspects }, span).catch((error) => {
-        if (!refuses(error, 'max')) throw error
-        return span.sleep(OLD_NODE_POLL_MS)
-      }),
+      this.#consume({ max: 0, wait_sec, skip_suspects }, span),
     )
   }
 
@@ -110,27 +101,12 @@ export class Membership {
     })
   }
 
-  /**
-   * Never rejects: without a nack, the message comes back when its lease expires. Until all nodes know
-   * the mode `later`, it becomes `retry`.
-   */
+  /** Never rejects: without a nack, the message comes back when its lease expires. */
   async nack(delivery: Held, job: Job, how: HowBack): Promise<void> {
     const { reporter, abandoned } = this.#parts
     const body = { ...this.#names, token: delivery.token, positions: [job.position], ...how }
     const span = reporter.watched(this.#connection.span({ signal: abandoned }, delivery.tenure))
-    try {
-      await this.#connection.ask('POST /queue/nack', nackAnswerSchema, {
-        body,
-        span,
-        final: 'upgrading',
-      })
-    } catch (cause) {
-      const isUpgrading = cause instanceof SekaliError && cause.code === 'upgrading'
-      if (how.mode !== 'later' || !(isUpgrading || refuses(cause, 'mode'))) return
-      await this.nack(delivery, job, { ...how, mode: 'retry' })
-      const detail = 'RetryLater counts as a failure until all nodes are upgraded'
-      reporter.error(new SekaliError('upgrading', detail, {}, { cause }), job)
-    }
+    await this.#connection.ask('POST /queue/nack', nackAnswerSchema, { body, span }).catch(() => {})
   }
 
   /** False if the lease has ended. */
@@ -168,22 +144,11 @@ export class Membership {
     const { options, reporter } = this.#parts
     try {
       await setUpGroup(this.#connection, this.#names, setup, span)
-      this.#hasJoined = true
     } catch (error) {
-      if (error instanceof SekaliError && error.code === 'group_overlaps' && !options.exclusive) {
-        reporter.warn(`creates its group, although ${error.message}`)
-        return this.#setUp({ ...setup, exclusive: false }, span)
-      }
-      const isOldNode = refuses(error, 'exclusive') || refuses(error, 'change_order')
-      if (!isOldNode || !(setup.exclusive || setup.changeOrder)) throw error
-      if (options.exclusive || options.changeOrder)
-        reporter.warn(
-          'can neither check for overlapping groups nor change an order until the nodes are upgraded',
-        )
-      // Without settings, the first poll creates the group. These nodes are slow to change one over many topics.
-      const { start, order, perKey, fair, maxDeliveries, retrySeconds } = setup
-      if ((start ?? order ?? perKey ?? fair ?? maxDeliveries ?? retrySeconds) === undefined) return
-      await this.#setUp({ ...setup, exclusive: false, changeOrder: false }, span)
+      const overlaps = error instanceof SekaliError && error.code === 'group_overlaps'
+      if (!overlaps || options.exclusive) throw error
+      reporter.warn(`creates its group, although ${error.message}`)
+      await this.#setUp({ ...setup, exclusive: false }, span)
     }
   }
 
@@ -202,28 +167,16 @@ export class Membership {
     return result
   }
 
-  async #consume(wanted: Wanted, span: Span, final?: 'limit_reached'): Promise<ConsumeAnswer> {
-    const connection = this.#connection
-    const options = { span, final, waitMs: 1_000 * wanted.wait_sec, payloads: this.#parts.payloads }
-    const ask = (more?: object): Promise<ConsumeAnswer> => {
-      const body = (ms: number) => ({ ...this.#names, ...wanted, wait_sec: ms / 1_000, ...more })
-      return connection.ask('POST /queue/consume', consumeAnswerSchema, { ...options, body })
-    }
-    if (!this.#hasJoined && !this.#parts.stopping.aborted) {
-      const first = await ask()
-      this.#hasJoined = true
-      return first
-    }
-    if (connection.ports.monotonicMs() >= this.#oldUntilMs) {
-      try {
-        return await ask({ create_group: false })
-      } catch (error) {
-        if (!refuses(error, 'create_group')) throw error
-        this.#oldUntilMs = connection.ports.monotonicMs() + OLD_NODE_MS
-      }
-    }
-    await readGroup(connection, this.#names, span)
-    return ask()
+  #consume(wanted: Wanted, span: Span, final?: 'limit_reached'): Promise<ConsumeAnswer> {
+    const body = (ms: number) => ({
+      ...this.#names,
+      ...wanted,
+      wait_sec: ms / 1_000,
+      create_group: false,
+    })
+    const { payloads } = this.#parts
+    const options = { body, span, final, waitMs: 1_000 * wanted.wait_sec, payloads }
+    return this.#connection.ask('POST /queue/consume', consumeAnswerSchema, options)
   }
 
   #look(): Promise<Group | 'removed' | 'unknown'> {

@@ -1,9 +1,8 @@
 // Creates, changes or reads a consumer group in one shard.
 
 import { type Group, groupSchema, groupsAnswerSchema, type Rate } from '../../contract/api/queue.ts'
-import { asInstant } from '../../contract/instant.ts'
 import { SekaliError } from '../../errors.ts'
-import { needsUpgrade, timeText } from '../base/filters.ts'
+import { timeText } from '../base/filters.ts'
 import type { Connection } from '../call/connection.ts'
 import type { Span } from '../call/span.ts'
 import { Tries } from '../call/tries.ts'
@@ -49,35 +48,20 @@ export async function setUpGroup(
       retry_seconds: retrySeconds,
       paused,
       rate,
-      // Nodes before 0.7 refuse these three.
-      change_order: setup.changeOrder || undefined,
-      exclusive: setup.exclusive || undefined,
+      change_order: setup.changeOrder,
+      exclusive: setup.exclusive,
       create_group: setup.createsGroup,
     }
-    try {
-      await connection.ask('PUT /queue/groups', groupSchema, { body, span, tries: new Tries() })
-    } catch (error) {
-      throw refuses(error, 'fair') ? needsUpgrade(error as SekaliError, 'fair groups') : error
-    }
+    await connection.ask('PUT /queue/groups', groupSchema, { body, span, tries: new Tries() })
   }
   if (typeof start !== 'object') return put(start)
-  const since = timeText(start.since)
   try {
-    await put({ since })
+    await put({ since: timeText(start.since) })
   } catch (error) {
-    if (!(error instanceof SekaliError)) throw error
     // "An hour ago" is another time after each restart of the program, and a start cannot change.
-    if (error.code === 'group_exists') return put(undefined)
-    const isUnknown = error.facts.field === 'start' && asInstant(since) !== null
-    throw isUnknown ? needsUpgrade(error, 'groups that begin at a time') : error
+    if (error instanceof SekaliError && error.code === 'group_exists') return put(undefined)
+    throw error
   }
-}
-
-/** True if the node does not know the field, or this value of it. */
-export function refuses(error: unknown, field: string): boolean {
-  return (
-    error instanceof SekaliError && error.code === 'invalid_request' && error.facts.field === field
-  )
 }
 
 export async function readGroup(

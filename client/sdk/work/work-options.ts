@@ -12,7 +12,7 @@ import {
   type WorkOrder,
 } from '../../contract/api/queue.ts'
 import { patternFault, patternsOverlap } from '../../contract/api/topic.ts'
-import type { EventInput, NewEvent } from '../base/encode.ts'
+import type { EventInput } from '../base/encode.ts'
 import { type Time, time } from '../base/filters.ts'
 import {
   callback,
@@ -140,58 +140,27 @@ export function checkedTopics(given: Topics): readonly string[] {
 }
 
 /** A message as its handler gets it. */
-export type Job<Payload = Message['payload']> = Omit<KeyedMessage, 'payload'> & {
+export type Job<Payload = Message['payload']> = Omit<Message, 'payload'> & {
   readonly group: string
   payload: Payload
 }
 
-/** Like Results, but a payload may be typed by an interface. */
+/** Events to store: one, several or none. */
 export type Returned = EventInput | readonly EventInput[] | undefined | ReturnType<() => void>
 
 /** `signal` aborts when another worker may have the message, after `maxSeconds`, or after `graceSeconds`. */
 export type JobHandler<Payload = Message['payload']> = (
   job: Job<Payload>,
-  context: Parameters<KeyedHandler>[1],
+  context: JobContext,
 ) => Returned | Promise<Returned>
 
-/** Events to store: one, several or none. */
-export type Results = NewEvent | readonly NewEvent[] | undefined
-
-/** `key` is the idempotency key for other systems. */
-export type KeyedMessage = Message & { readonly key: string }
-
-/** `signal` aborts when another worker may have the message, or after `maxSeconds`. */
-export type KeyedHandler = (
-  message: KeyedMessage,
-  context: {
-    readonly signal: AbortSignal
-    /** @internal For the SDK's handlers that let a message wait: true if it must be released. */
-    readonly isStale?: () => Promise<boolean>
-  },
-) => Results | Promise<Results> | Promise<void>
-
-/** A handler that does not use the key. */
-export type Handler = (
-  message: Message,
-  context: Parameters<KeyedHandler>[1],
-) => ReturnType<KeyedHandler>
-
-/**
- * Nodes of earlier releases send no key. Reading it then throws, so that the message fails: with
- * `undefined`, another system would take all messages for one.
- */
-export function keyed<Item extends Pick<Message, 'key'>>(message: Item): Item & { key: string } {
-  if (message.key !== undefined) return message as Item & { key: string }
-  const get = (): never => {
-    throw new Error(
-      'this message has no key, because its node runs an older release; upgrade the nodes',
-    )
-  }
-  return Object.defineProperty({ ...message }, 'key', { get }) as Item & { key: string }
+export interface JobContext {
+  readonly signal: AbortSignal
+  /** @internal For the SDK's handlers that let a message wait: true if it must be released. */
+  readonly isStale?: () => Promise<boolean>
 }
 
-export const jobOf = (message: Message, group: string): Job =>
-  keyed(Object.assign(message, { group }))
+export const jobOf = (message: Message, group: string): Job => Object.assign(message, { group })
 
 type Failed = Pick<Message, 'topic' | 'id' | 'deliveries'>
 

@@ -14,7 +14,6 @@ import { Consumer } from './work.ts'
 import {
   checkedTopics,
   type JobHandler,
-  type KeyedHandler,
   settingsOf,
   type Topics,
   type WorkOptions,
@@ -23,17 +22,10 @@ import {
 /** After its signal, a handler has so long to end, and its message to be acknowledged or released. */
 const WIND_DOWN_MS_MAX = 3_000
 
-/** What programs see of a worker. It is a class because they may write `typeof Worker`. */
-export declare class WorkerCalls {
-  constructor(
-    connection: Connection,
-    makeId: () => string,
-    topic: string,
-    given: WorkOptions,
-    handler: KeyedHandler,
-  )
+/** What programs see of a worker. */
+export interface WorkerCalls {
   /** Resolves when the worker has stopped. Rejects if the cluster does not allow it to work. */
-  get ended(): Promise<void>
+  readonly ended: Promise<void>
   /** Begins no more messages. Resolves when the running ones are finished, or soon after `graceSeconds`. */
   stop(): Promise<void>
   [Symbol.asyncDispose](): Promise<void>

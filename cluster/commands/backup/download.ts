@@ -31,8 +31,6 @@ const SILENCE_MS_MAX = 60_000
 
 export interface Downloaded {
   readonly url: string
-  /** The node has an older release, which sends forgotten content until it is purged. */
-  readonly isOlder: boolean
   readonly summary: Summary
   /** Frames for the file of the state. The last one is the summary. */
   readonly frames: readonly Uint8Array[]
@@ -40,7 +38,6 @@ export interface Downloaded {
 
 /** The folder has failed, which is no reason to ask another node. */
 class WriteError extends Error {}
-class OlderNodeError extends Error {}
 
 export async function download(
   nodes: readonly string[],
@@ -48,36 +45,12 @@ export async function download(
   increment: Increment,
 ): Promise<Downloaded> {
   const failures = new Map<string, Error>()
-  const tryAll = (urls: readonly string[], takesOlder: boolean) =>
-    inTurns(urls, increment, failures, (url) => from(url, consistency, takesOlder, increment))
-  const isOlder = (url: string) => failures.get(url) instanceof OlderNodeError
-  const downloaded =
-    (await tryAll(nodes, consistency === 'local')) ?? (await tryAll(nodes.filter(isOlder), true))
-  if (downloaded !== null) return downloaded
-  const reasons = [...failures].map(([url, error]) => `${url}: ${reasonOf(error)}`)
-  throw new CommandError(`no node sent a complete backup: ${reasons.join('; ')}`)
-}
-
-/** Tells the node that has sent a backup that it is saved, for the alert on old backups. */
-export async function reportSaved(url: string, position: number): Promise<void> {
-  const route = `${url}/backup?after=${position}&consistency=local`
-  const answer = await get(route, 'HEAD', { [SAVED_HEADER]: 'true' })
-  answer.destroy()
-  if (answer.statusCode !== 200) throw new Error(`it answered ${answer.statusCode}`)
-}
-
-/** Null when each node has failed once since the last progress. */
-async function inTurns(
-  urls: readonly string[],
-  increment: Increment,
-  failures: Map<string, Error>,
-  attempt: (url: string) => Promise<Downloaded>,
-): Promise<Downloaded | null> {
   let furthest = increment.position
-  for (let place = 0, failed = 0; failed < urls.length;) {
-    const url = urls[place % urls.length]!
+  // It ends when each node has failed once since the last progress.
+  for (let place = 0, failed = 0; failed < nodes.length;) {
+    const url = nodes[place % nodes.length]!
     try {
-      return await attempt(url)
+      return await from(url, consistency, increment)
     } catch (error) {
       if (error instanceof WriteError) throw error.cause
       if (error instanceof OtherHistoryError) throw error
@@ -91,13 +64,21 @@ async function inTurns(
       place += 1
     }
   }
-  return null
+  const reasons = [...failures].map(([url, error]) => `${url}: ${reasonOf(error)}`)
+  throw new CommandError(`no node sent a complete backup: ${reasons.join('; ')}`)
+}
+
+/** Tells the node that has sent a backup that it is saved, for the alert on old backups. */
+export async function reportSaved(url: string, position: number): Promise<void> {
+  const route = `${url}/backup?after=${position}&consistency=local`
+  const answer = await get(route, 'HEAD', { [SAVED_HEADER]: 'true' })
+  answer.destroy()
+  if (answer.statusCode !== 200) throw new Error(`it answered ${answer.statusCode}`)
 }
 
 async function from(
   url: string,
   consistency: Consistency,
-  takesOlder: boolean,
   increment: Increment,
 ): Promise<Downloaded> {
   // Without a leader, this node may not know of an erasure that the one before has applied.
@@ -108,12 +89,10 @@ async function from(
     if (refusal !== null && !(refusal instanceof OtherHistoryError)) throw refusal
     refuseStranger(increment.known, originIn(answer.headers), consistency)
     if (refusal !== null) throw refusal
-    const isOlder = answer.headers[CLUSTER_HEADER] === undefined
-    if (isOlder && !takesOlder) throw new OlderNodeError()
     const { summary, frames } = await receive(answer, increment)
     refuseStranger(increment.known, summary, consistency)
     increment.mustAddUpTo(summary)
-    return { url, isOlder, summary, frames }
+    return { url, summary, frames }
   } finally {
     answer.destroy()
   }
@@ -168,7 +147,6 @@ async function get(url: string, method = 'GET', more = {}): Promise<IncomingMess
 }
 
 async function refusalOf(answer: IncomingMessage): Promise<Error> {
-  if (answer.statusCode === 404) return new Error('it has no GET /backup; is its release too old?')
   const problem = problemSchema.safeParse(await json(answer).catch(() => null))
   if (!problem.success)
     return new Error(`it answered ${answer.statusCode}, but not as a sekali node`)

@@ -35,7 +35,7 @@ export interface SaveOptions {
   readonly onProgress?: OnProgress
 }
 
-export interface Saved extends Pick<Downloaded, 'url' | 'isOlder'>, Pick<Survey, 'unread'> {
+export interface Saved extends Pick<Downloaded, 'url'>, Pick<Survey, 'unread'> {
   /** Of the state file. */
   readonly name: string
   readonly newEvents: number
@@ -56,13 +56,13 @@ async function save(folder: BackupFolder, options: SaveOptions): Promise<Saved> 
   if (found.damage !== null) options.onDamage(found.damage, found.base?.backup.name ?? null)
   const increment = new Increment(folder, found, options.onProgress)
   const downloaded = await download(options.nodes, options.consistency, increment)
-  const { url, isOlder, summary } = downloaded
+  const { url, summary } = downloaded
   const { base, after, position } = increment
   const isUnchanged = found.damage === null && base !== null && isSame(base, summary, options)
   const name = isUnchanged
     ? await confirm(folder, base)
     : await keep(folder, increment, downloaded, options)
-  return { name, newEvents: position - after, position, url, isOlder, unread: found.unread }
+  return { name, newEvents: position - after, position, url, unread: found.unread }
 }
 
 function isSame({ label, summary }: Base, now: Summary, { shard, consistency }: SaveOptions) {

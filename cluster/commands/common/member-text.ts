@@ -2,43 +2,34 @@
 
 import { votersFor } from '../../../client/contract/api/members.ts'
 import type { Overview } from '../../../client/contract/api/overview.ts'
-import type {
-  Cluster,
-  Member,
-  MemberHealth,
-  Membership,
-} from '../../../client/contract/api/state.ts'
+import type { Cluster, Member, Membership } from '../../../client/contract/api/state.ts'
 import { copyText } from './copy-display.ts'
 
 const NUMBERS = ['no', 'one', 'two', 'three', 'four', 'five', 'six', 'seven', 'eight', 'nine']
 const counted = (count: number, noun: string): string =>
   `${NUMBERS[count] ?? count} ${noun}${count > 1 ? 's' : ''}`
 
-/** Older releases tell no health, only who is connected. */
-const healthOf = ({ health, self, newest_log_format }: Member): MemberHealth =>
-  health ?? (self || newest_log_format !== null ? 'healthy' : 'away')
 const failuresOf = (voters: number): number => Math.floor((voters - 1) / 2)
 const having = ({ members }: Cluster, ...kinds: Membership[]): Member[] =>
-  members.filter(({ membership = 'voter' }) => kinds.includes(membership))
+  members.filter(({ membership }) => kinds.includes(membership))
 
 export function membersLine(cluster: Cluster): string {
   const { members, may_fail, copies, duplicate_ids = [] } = cluster
   const parts = members.map((member) => {
     const notes = [...(member.leader ? ['leader'] : []), ...troubleOf(member, cluster)]
     const note = notes.length === 0 ? '' : ` (${notes.join(', ')})`
-    return `${member.node_id} ${member.membership ?? 'voter'}${note}`
+    return `${member.node_id} ${member.membership}${note}`
   })
   for (const { node_id, peer_url } of duplicate_ids)
     parts.push(`a second ${node_id} waits at ${peer_url}`)
   if (!members.some(({ leader }) => leader)) parts.push('no leader')
-  else if (may_fail !== undefined) parts.push(`${counted(may_fail, 'node')} may fail`)
+  else parts.push(`${counted(may_fail, 'node')} may fail`)
   if (copies === 1) parts.push('one disk acknowledges')
   return parts.join(' · ')
 }
 
 function troubleOf(member: Member, { node_id }: Cluster): string[] {
-  const { unreachable_from: from, peer_url } = member
-  const health = healthOf(member)
+  const { unreachable_from: from, peer_url, health = 'healthy' } = member
   if (health === 'healthy' || health === 'no_leader') return []
   if (health !== 'unreachable')
     return [member.copy ? `${health}, ${copyText(member.copy)}` : health]
@@ -50,7 +41,7 @@ function troubleOf(member: Member, { node_id }: Cluster): string[] {
 export function removalWarning(before: Cluster, id: string): string | null {
   const all = having(before, 'voter', 'learner')
   const left = all.filter(({ node_id }) => node_id !== id).length
-  const [was, will] = [all.length, left].map((size) => votersFor(size, before.voters_min ?? 1)) as [
+  const [was, will] = [all.length, left].map((size) => votersFor(size, before.voters_min)) as [
     number,
     number,
   ]
@@ -65,7 +56,7 @@ export function removalWarning(before: Cluster, id: string): string | null {
 
 /** Null unless a leaving voter keeps its place for learners that are not healthy. */
 export function successorNotice(cluster: Cluster, id: string): string | null {
-  const late = having(cluster, 'learner').filter((member) => healthOf(member) !== 'healthy')
+  const late = having(cluster, 'learner').filter((member) => member.health !== 'healthy')
   const keepsPlace = having(cluster, 'leaving').some(({ node_id }) => node_id === id)
   if (late.length === 0 || !keepsPlace || cluster.leader === null) return null
   const names = late.map((member) => `${member.node_id} (${troubleOf(member, cluster)})`).join(', ')
@@ -86,12 +77,12 @@ export function isAtRest(
   if (members.some(({ membership }) => membership === 'leaving')) return false
   if (node?.membership === 'learner') {
     const lags = cluster.role === 'leader' && (node.match_index ?? 0) < commitIndex
-    if (lags || healthOf(node) !== 'healthy') return false
+    if (lags || node.health !== 'healthy') return false
   }
   const voters = having(cluster, 'voter').length
   // Adding a voter again changes nothing, also in a cluster that was founded with an even number.
   if (action === 'add' && voters === members.length) return true
-  const sound = having(cluster, 'learner').filter((member) => healthOf(member) === 'healthy').length
+  const sound = having(cluster, 'learner').filter((member) => member.health === 'healthy').length
   const { voters_min = 1 } = cluster
   return (
     voters >= votersFor(voters + sound, voters_min) &&

@@ -13,6 +13,7 @@ const WAIT_MS = 30_000
 export interface ShardCall {
   /** A client of this shard alone. */
   readonly sekali: Sekali
+  readonly nodes: readonly string[]
   readonly shard: number
   /** Prints a line, which names the shard if there are several. */
   readonly print: (line: string) => void
@@ -62,6 +63,7 @@ async function inShard(
   try {
     return await work({
       sekali,
+      nodes,
       shard: number,
       print: (line) => print(`${prefixOf(shard)}${line}`),
       elsewhere: (topic) => (map.of(topic) === number ? null : map.of(topic)),

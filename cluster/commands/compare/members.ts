@@ -23,8 +23,8 @@ export async function presentMembers(
   const [newest] = reports
     .filter((report) => report !== null)
     .sort((one, other) => other.applied_index - one.applied_index)
-  // Without a leader, a node may have missed changes. In older releases, members never change.
-  if (!newest?.leader || newest.may_fail === undefined) return given
+  // Without a leader, a node may have missed changes.
+  if (!newest?.leader) return given
 
   const waiting = newest.members.filter(({ membership }) => membership === 'waiting')
   const others = newest.members.filter(

@@ -1,8 +1,6 @@
 // Erases a topic or one id in one shard. Both need no right to read, and succeed when they are repeated.
 
 import { isPattern, patternFault, withTopicsBelow } from '../../../client/contract/api/topic.ts'
-import { SekaliError } from '../../../client/errors.ts'
-import { needsUpgrade } from '../../../client/sdk/base/filters.ts'
 import type { ForgetPreview } from '../../../client/sdk/retention/retention-types.ts'
 import type { ShardCall } from '../common/one-call.ts'
 import { belowLines, counted, eventsIn, topicLines } from './lines.ts'
@@ -48,8 +46,5 @@ export async function topicsBelow(call: ShardCall, topic: string): Promise<strin
 }
 
 function previewOf({ sekali }: ShardCall, topic: string): Promise<ForgetPreview> {
-  return sekali.retention.previewForget(topic).catch((error: unknown) => {
-    const isUnknown = error instanceof SekaliError && error.code === 'not_found'
-    throw isUnknown ? needsUpgrade(error, 'the preview of an erasure') : error
-  })
+  return sekali.retention.previewForget(topic)
 }

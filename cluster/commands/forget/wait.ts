@@ -1,8 +1,6 @@
 // `forget --wait`: waits until no member of one shard has erased content in a file, and names what is left.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { SekaliError } from '../../../client/errors.ts'
-import { needsUpgrade } from '../../../client/sdk/base/filters.ts'
 import type { PurgeProgress } from '../../../client/sdk/retention/retention-types.ts'
 import type { ShardCall } from '../common/one-call.ts'
 import { say } from '../common/terminal.ts'
@@ -25,10 +23,7 @@ export async function waitForPurge({ sekali, print }: ShardCall): Promise<number
   let progress: PurgeProgress[] | undefined
   using _ = setTimeout(() => say(`still waiting; ${HELD}`), EXPLAIN_AFTER_MS)
   for (; ; await sleep(ASK_EVERY_MS)) {
-    progress = await sekali.retention.purgeProgress(progress).catch((error: unknown) => {
-      const isUnknown = error instanceof SekaliError && error.code === 'not_found'
-      throw isUnknown ? needsUpgrade(error, '--wait') : error
-    })
+    progress = await sekali.retention.purgeProgress(progress)
     if (hasEnded(progress[0]!.members, performance.now() - startMs)) break
   }
   const left = leftAt(progress[0]!.members)

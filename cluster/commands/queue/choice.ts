@@ -4,7 +4,6 @@
 import { GROUP_DEFAULT, TAKE_MAX } from '../../../client/contract/api/queue.ts'
 import { listingOf, shownStateOf } from '../../../client/contract/api/queue-discards.mjs'
 import { PASSES_OF_SOURCE } from '../../../client/contract/api/queue-sources.mjs'
-import { SekaliError } from '../../../client/errors.ts'
 import type { ConsumerGroup } from '../../../client/sdk/queue/consumer-group.ts'
 import type { MessageInfo } from '../../../client/sdk/queue/queue-types.ts'
 import { CommandError } from '../common/args.ts'
@@ -81,13 +80,10 @@ async function* finished(
   }
   const scheduled = state === 'done' ? await scheduledInto(sekali, request, group, left) : []
   if (request['include-scheduled']) {
-    if (scheduled === null)
-      throw new CommandError('--include-scheduled needs nodes of 0.7 or later')
     if (scheduled.length + left.size > REPLAYED_AT_ONCE_MAX) throw tooMany()
-  } else if (scheduled?.length !== 0) {
-    const count = scheduled === null ? 'these nodes cannot count them' : grouped(scheduled.length)
+  } else if (scheduled.length > 0) {
     print(
-      `left out, because they were published before --since, although they were scheduled for a time after it (--include-scheduled replays them): ${count}`,
+      `left out, because they were published before --since, although they were scheduled for a time after it (--include-scheduled replays them): ${grouped(scheduled.length)}`,
     )
   }
   const availableMs = new Map(left)
@@ -95,7 +91,7 @@ async function* finished(
   const timeOf = ({ position, due_at }: MessageInfo): number =>
     availableMs.get(position) ?? Date.parse(due_at!)
   yield* request['include-scheduled']
-    ? [...scheduled!, ...found].sort((one, other) => timeOf(one) - timeOf(other))
+    ? [...scheduled, ...found].sort((one, other) => timeOf(one) - timeOf(other))
     : found
   const { length: discarded } = await Array.fromAsync(takenFrom(left, group, 'discarded'))
   const { length: unknown } = await Array.fromAsync(takenFrom(left, group, 'unknown'))
@@ -111,24 +107,19 @@ async function* finished(
   if (left.size > 0) print(`left out, because they are not ${state}: ${grouped(left.size)}`)
 }
 
-/** The finished jobs that fell due in the span, but whose timestamps are outside it. Null with older nodes. */
+/** The finished jobs that fell due in the span, but whose timestamps are outside it. */
 async function scheduledInto(
   sekali: ShardCall['sekali'],
   { filters: { since, until, ...others }, query }: QueueRequest,
   group: ConsumerGroup,
   chosen: ReadonlyMap<number, unknown>,
-): Promise<MessageInfo[] | null> {
+): Promise<MessageInfo[]> {
   if (since === undefined) return []
   const due = new Map<number, MessageInfo>()
-  try {
-    for await (const message of group.messages('done', { dueSince: since, pageSize: TAKE_MAX })) {
-      if (until !== undefined && Date.parse(message.due_at!) >= Date.parse(until)) break
-      if (!chosen.has(message.position) && !message.discarded) due.set(message.position, message)
-      if (due.size > REPLAYED_AT_ONCE_MAX) return [...due.values()]
-    }
-  } catch (error) {
-    if (error instanceof SekaliError && error.facts.field === 'due_since') return null
-    throw error
+  for await (const message of group.messages('done', { dueSince: since, pageSize: TAKE_MAX })) {
+    if (until !== undefined && Date.parse(message.due_at!) >= Date.parse(until)) break
+    if (!chosen.has(message.position) && !message.discarded) due.set(message.position, message)
+    if (due.size > REPLAYED_AT_ONCE_MAX) return [...due.values()]
   }
   if (query === undefined || due.size === 0) return [...due.values()]
   const positions = [...due.keys()].sort((one, other) => one - other)

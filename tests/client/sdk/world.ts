@@ -51,7 +51,7 @@ export class World {
     Promise.reject(Object.assign(new Error('connect'), { code: 'ECONNREFUSED' }))
   /** Comes before the script, also for /cluster. Null passes the request on. */
   intercept: (url: string, request: Request) => Promise<HttpAnswer> | HttpAnswer | null = () => null
-  /** By URL, the identity that the node shows. Without one, it is a node of release 0.7. */
+  /** By URL, the identity that the node shows. Without one, its cluster has none yet. */
   readonly identities = new Map<string, string>()
   /** Each turn that a worker has asked for is one in which something can happen. */
   #yields = 0

@@ -18,6 +18,7 @@ const voter = (node_id: string) => ({
 const viewOf = (voters: string[]) => ({
   ...{ node_id: 'n1', role: 'leader', term: 2, leader: null, standing: 'member' },
   ...{ commit_index: 1, applied_index: 1, log_format: 1, members: voters.map(voter) },
+  ...{ may_fail: 0, copies: 1, voters_min: 1 },
 })
 
 /** Five members, of which the leader shows three until it has served a linearizable read. */

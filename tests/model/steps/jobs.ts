@@ -2,7 +2,8 @@
 
 import { randomUUID } from 'node:crypto'
 import * as fc from 'fast-check'
-import type { ConsumeAnswer, ConsumerGroup, Steered } from '../../../client/index.ts'
+import type { ConsumeAnswer } from '../../../client/contract/api/queue.ts'
+import type { ConsumerGroup, Steered } from '../../../client/index.ts'
 import { DAY_SEC, healthy } from '../checks.ts'
 import { type Event, GROUPS, type Group, type JobState, type Model, must } from '../model.ts'
 import { DAY_MS, type World } from '../world.ts'

@@ -30,7 +30,15 @@ const stats = {
   digest: '0'.repeat(32),
   state_digest: '0'.repeat(32),
   fsync: true,
-  node: { requests: 0, rejected: 0, forwarded: 0, pending: 0, standing: 'member' },
+  node: {
+    requests: 0,
+    rejected: 0,
+    forwarded: 0,
+    pending: 0,
+    standing: 'member',
+    scrub: { last_end: null, progress: 0, damage_found: 0 },
+    event_loop_delay_ms: { p50: 0, p99: 0, max: 0 },
+  },
 }
 createServer((_, response) => {
   response.setHeader('content-type', 'application/json')

@@ -126,7 +126,7 @@ const entries = (lag) => (lag === 0 ? 'none' : `${whole(lag)} ${lag === 1 ? 'ent
  * @param {OverviewNode} node
  * @param {boolean} fresh
  */
-function roleText({ report, linked, membership = 'voter' }, fresh) {
+function roleText({ report, linked, membership }, fresh) {
   const note = membership === 'voter' ? '' : `, ${membership}`
   if (report === null) return `${linked ? 'connected' : 'no answer'}${note}`
   if (membership === 'learner') return 'learner'

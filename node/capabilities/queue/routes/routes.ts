@@ -27,7 +27,6 @@ import type { Env } from '../../../front/http/env.ts'
 import { type HotRequest, hot } from '../../../front/http/hot.ts'
 import { jsonOf, READS_JSON, WRITES } from '../../../front/http/openapi/operation.ts'
 import { json, jsonBody, query, route } from '../../../front/http/route.ts'
-import { waitUntilFresh } from '../../../front/http/wait.ts'
 import { ingest } from '../../../front/ingest/ingest.ts'
 import { needRights, resultsText } from '../../../front/ingest/published.ts'
 import type { AddressedOp } from '../../../machine/records/contract.ts'
@@ -36,7 +35,6 @@ import type { AckExtras, Asked, QueueApi } from '../local/queue-service.ts'
 import type { Group } from '../replicated/group.ts'
 import { isExpiry } from '../replicated/queue-machine.ts'
 import { ACK_READER, CONSUME_READER, PUBLISH_READER } from './bodies.ts'
-import { areStored } from './legacy-results.ts'
 import { type Named, positionsOf } from './named-messages.ts'
 import { groupFor } from './set-up.ts'
 
@@ -142,15 +140,14 @@ export function workerRoutes(api: QueueApi) {
       hot((request) => ack(api, request)),
     )
     .post(
+      // After a 404, a worker of 0.8 would name its results after positions, and so store them twice.
       '/queue/legacy_results',
       route('publish', {
         id: 'findLegacyResults',
-        summary: 'Which results are stored under ids made from positions',
-        description:
-          'Earlier versions of the client library name a result after the position of its message. The ' +
-          'library asks this before it stores a result, so that no message gets a second one. Writes nothing.',
+        summary: 'Only for TypeScript workers of 0.8',
+        description: 'Says of each result that it is not stored. Reads and writes nothing.',
         answer: legacyResultsAnswerSchema,
-        problems: ['no_leader', 'behind', 'rebuilding', 'position_ahead'],
+        problems: [],
       }),
       query(freshnessQuerySchema),
       json(legacyResultsRequestSchema, {
@@ -158,17 +155,7 @@ export function workerRoutes(api: QueueApi) {
           { topic: 'invoices', event_id: 'default/7/0', received_at: '2026-01-01T00:00:00Z' },
         ],
       }),
-      async (c) => {
-        const { results } = c.req.valid('json')
-        for (const [index, { topic }] of results.entries()) {
-          c.get('caller').need('publish', topic, 'topic', index)
-        }
-        await waitUntilFresh(api, c.req.valid('query'))
-        const found = await areStored(api.backend.events, results)
-        // Only a client that may read the topic sees a conflict.
-        const mayCompare = (place: number) => c.get('caller').may('read', results[place]!.topic)
-        return c.json({ stored: found.map((one, place) => one ?? (mayCompare(place) && null)) })
-      },
+      (c) => c.json({ stored: c.req.valid('json').results.map(() => false) }),
     )
     .post(
       '/queue/requeue_expired',

@@ -2,14 +2,11 @@
 // reads the bytes of a body. All get the same cases, and the schemas and the node random ones, too.
 
 import { describe, expect, test } from 'vitest'
-import {
-  eventSchema,
-  isPattern,
-  patternFault,
-  publishRequestSchema,
-  REQUEST_LIMITS,
-  SekaliError,
-} from '../../../../client/index.ts'
+import { eventSchema } from '../../../../client/contract/api/event.ts'
+import { REQUEST_LIMITS } from '../../../../client/contract/api/limits.ts'
+import { publishRequestSchema } from '../../../../client/contract/api/publish.ts'
+import { isPattern, patternFault } from '../../../../client/contract/api/topic.ts'
+import { SekaliError } from '../../../../client/errors.ts'
 import { encodeEvent, type NewEvent } from '../../../../client/sdk/base/encode.ts'
 import { events, read } from '../../../node/front/ingest/batches.ts'
 import fc from '../../../properties.ts'

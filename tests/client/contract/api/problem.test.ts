@@ -1,13 +1,9 @@
 // Errors as the contract tells them: stable codes, and statuses that say whether something was stored.
 
 import { expect, test } from 'vitest'
-import {
-  ERROR_KINDS,
-  type ErrorCode,
-  problemSchema,
-  problemType,
-  SekaliError,
-} from '../../../../client/index.ts'
+import { ERROR_KINDS, type ErrorCode } from '../../../../client/contract/api/error-codes.ts'
+import { problemSchema, problemType } from '../../../../client/contract/api/problem.ts'
+import { SekaliError } from '../../../../client/errors.ts'
 
 const CODES = Object.keys(ERROR_KINDS) as ErrorCode[]
 

@@ -59,9 +59,3 @@ test('the bounds hold over any pages and shards, and no event is lost', async ()
   })
   await fc.assert(property)
 })
-
-test('in the cut page of an older node, all of `other` may have one value', () => {
-  const { unlisted_max, ...older } = pageOf(['a', 'a', 'b', 'c'], 1)
-
-  expect(sumOf([older, pageOf(['b'])]).groups[1]).toMatchObject({ count: 1, count_max: 3 })
-})

@@ -6,6 +6,7 @@ import { MEMBER_NEWS_MS } from '../../../../client/contract/api/members.ts'
 import { Roster } from '../../../../client/sdk/call/roster.ts'
 import type { HttpAnswer } from '../../../../client/sdk/platform/transport.ts'
 import { A, B, C, eventNumber, json, problem, World } from '../world.ts'
+import { watchKnownNodes } from './known-nodes.ts'
 
 const [a, b, c] = [
   { node_id: 'a', url: A },
@@ -77,26 +78,28 @@ test('a client that only follows learns from its stream', async () => {
 })
 
 test('a client that has missed the news asks with its next call, and drops removed nodes', async () => {
+  const known = watchKnownNodes()
   world.members = [a, b]
   const sekali = await clientOfFirst()
   world.members = [a, c]
   await world.drive(sekali.publish(eventNumber(2)))
-  expect(sekali.nodes).toEqual([A, B])
+  expect(known()).toEqual([A, B])
 
   world.clock.advance(MEMBER_NEWS_MS)
   await world.drive(sekali.publish(eventNumber(3)))
 
-  expect(sekali.nodes).toEqual([A, C])
+  expect(known()).toEqual([A, C])
 })
 
 test('an idle client asks once a minute, until it is closed', async () => {
+  const known = watchKnownNodes()
   const sekali = await clientOfFirst({ whenIdle: world.ports().after })
 
   for (const next of [b, c]) {
     world.members = [next]
     world.clock.advance(MEMBER_NEWS_MS)
     await world.turns()
-    expect(sekali.nodes).toEqual([A, next.url])
+    expect(known()).toEqual([A, next.url])
   }
 
   await sekali.close()
@@ -104,12 +107,13 @@ test('an idle client asks once a minute, until it is closed', async () => {
 })
 
 test('news does not send a token to a node without https', async () => {
+  const known = watchKnownNodes()
   const sekali = await clientOfFirst({}, { token: 'secret' })
   world.script(A, (request) => withNews(world.store(request), `b=${B} c=https://c.test`))
 
   await world.drive(sekali.publish(eventNumber(2)))
 
-  expect(sekali.nodes).toEqual([A, 'https://c.test'])
+  expect(known()).toEqual([A, 'https://c.test'])
 })
 
 test('the list of a node that lags drops only nodes that fail', () => {

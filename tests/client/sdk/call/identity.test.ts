@@ -45,7 +45,7 @@ describe('a node of another cluster', () => {
     expect(warnings).toContainEqual(expect.stringMatching(/a node of another cluster at http:..b/))
   })
 
-  test('of release 0.7 is recognized, too', async () => {
+  test('that has no identity yet is recognized, too', async () => {
     const { world, publishedAt } = await scene({ nodes: [A, B] })
     world.identities.delete(A)
 

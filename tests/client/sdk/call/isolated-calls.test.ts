@@ -4,6 +4,7 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { expect, test } from 'vitest'
 import { LockWorld } from '../locks/lock-world.ts'
 import { A, B, C, eventNumber, hang } from '../world.ts'
+import { watchKnownNodes } from './known-nodes.ts'
 
 const never = () => new Promise(() => {})
 
@@ -128,6 +129,7 @@ test('the client moves to another cluster, although its first check has vanished
 })
 
 test('the members are learned, although each request ends with its call', async () => {
+  const known = watchKnownNodes()
   const { world, sekali, request } = scene({ nodes: A })
   world.members = [A, B, C].map((url) => ({ node_id: url, url }))
   world.intercept = (_, { path }) => (path === '/cluster' ? never() : null)
@@ -138,7 +140,7 @@ test('the members are learned, although each request ends with its call', async 
 
   await request(() => sekali.publish(eventNumber(1)))
 
-  expect(sekali.nodes).toEqual([A, B, C])
+  expect(known()).toEqual([A, B, C])
 })
 
 test('an outage and its end are told, although a call has vanished in it', async () => {

@@ -1,7 +1,7 @@
 // The epoch of a client rises exactly when one of its requests may still arrive.
 
 import { expect, test } from 'vitest'
-import { A, B, type Behaviour, json, problem, World } from '../world.ts'
+import { A, type Behaviour, json, problem, World } from '../world.ts'
 
 const STORED: Behaviour = () => json(200, { status: 'ok', key: 'k', version: 1, state: 'M' })
 
@@ -54,19 +54,4 @@ test('a call that its signal has ended is fenced by the next one', async () => {
   await world.drive(cache.set('k', 2))
 
   expect(world.asked.at(-1)!.session).toMatch(/\.0\.1$/)
-})
-
-test('a node of release 0.7 is asked with a session only once, and that is no failure', async () => {
-  const world = new World()
-  const retries: unknown[] = []
-  const older: Behaviour = (request, world) =>
-    request.session ? problem({ code: 'bad_parameter', field: 'session' }) : STORED(request, world)
-  for (const url of [A, B]) world.script(url, older)
-  const cache = world.client({ onRetry: (retry) => retries.push(retry) }).cache()
-
-  await world.drive(cache.set('k', 1))
-  await world.drive(cache.set('k', 2))
-
-  expect(world.asked.map(({ session }) => session !== undefined)).toEqual([true, false, false])
-  expect(retries).toEqual([])
 })

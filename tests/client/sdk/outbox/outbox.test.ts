@@ -419,7 +419,7 @@ describe('a wrong event for which no call waits', () => {
     let keptThen = 0
     const onRefused = async () => {
       await sekali.publish(eventNumber(9, 'dead'))
-      keptThen = await sekali.outboxCount()
+      keptThen = await countKept()
     }
     const sekali = start(world, { inOrder: true, onRefused })
 

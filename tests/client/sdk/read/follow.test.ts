@@ -40,8 +40,7 @@ class Nodes {
       const refusal = this.refusals.get(url)
       if (refusal !== undefined) return problem(refusal)
       const known = query.get('history')
-      if (known !== null && this.restored === null) return problem({ code: 'bad_parameter' })
-      const isOther = known !== null && known !== this.restored?.history
+      const isOther = known !== null && known !== (this.restored?.history ?? 'first')
       if (isOther && Number(after) > this.restored!.shared) {
         return problem({ code: 'history_changed' })
       }

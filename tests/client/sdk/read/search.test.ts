@@ -56,7 +56,7 @@ test('a follower from a time gets events that the client has seen, and keeps its
   expect(got.map(({ value }) => value!.position)).toEqual([5, 6])
   const filters = { since: SINCE, contains: 'x', where: 'a:1' }
   const sent = paths.map((path) => Object.fromEntries(queryOf(path)))
-  expect(sent).toEqual([filters, { ...filters, after: '5' }])
+  expect(sent).toEqual([filters, { ...filters, after: '5', history: 'first' }])
 })
 
 test('a histogram is the sum of its pages, for the same intervals at each node', async () => {
@@ -75,67 +75,12 @@ test('a histogram is the sum of its pages, for the same intervals at each node',
   expect(new Set(queries.map((query) => query.get('until'))).size).toBe(1)
 })
 
-test('the refusal of an older node says that it needs an upgrade', async () => {
-  const world = new World()
-  const refusal = (status: number, code: string, detail: string, field?: string) => async () =>
-    json(status, { code, detail, field, retryable: false })
-  const unknown = refusal(400, 'bad_parameter', 'where is not known here', 'where')
-  world.script(A, unknown, refusal(404, 'not_found', 'no such route'))
-  world.open = unknown
-  const sekali = world.client({ nodes: A })
-
-  const errors = [
-    await world.failure(sekali.events({ where: { a: 1 } }).next()),
-    await world.failure(sekali.follow({ where: { a: 1 } }).next()),
-    await world.failure(sekali.histogram({ since: SINCE })),
-  ]
-
-  const message = expect.stringContaining('upgrade the nodes')
-  const codes = ['bad_parameter', 'bad_parameter', 'not_found']
-  expect(errors).toMatchObject(codes.map((code) => ({ code, message })))
-})
-
-const outdated =
-  (code = 'bad_parameter') =>
-  async () =>
-    json(code === 'not_found' ? 404 : 400, {
-      code,
-      detail: 'q is not known here',
-      retryable: false,
-    })
-
-test('in a rolling upgrade, a read goes on to a node that knows its route and its parameters', async () => {
-  const world = new World()
-  const sekali = world.client({ nodes: [A, B] })
-  world.script(A, outdated(), () =>
-    json(200, { matches: 3, sampled: false, fields: [], next: null }),
-  )
-  world.script(B, () => json(200, { events: [stored(1)], next: null }), outdated('not_found'))
-
-  expect((await world.drive(sekali.events({ q: 'a' }).next())).value.position).toBe(1)
-  expect((await world.drive(sekali.fields({}))).matches).toBe(3)
-})
-
-test('a follower waits for its upgraded node, although an old one refuses it again and again', async () => {
-  const world = new World()
-  const event = (position: number) => async () =>
-    streamOf(`id: ${position}\ndata: ${JSON.stringify(stored(position))}\n\n`)
-  const away = async () => json(503, { code: 'no_leader', detail: 'it restarts', retryable: true })
-  const ofA = [event(1), away, away, away, event(2)]
-  world.open = (url) => (url === A ? ofA.shift()! : outdated())()
-  const events = world.client({ nodes: [A, B] }).follow({ q: 'a', after: 0 })
-
-  expect((await world.drive(events.next())).value.position).toBe(1)
-  expect((await world.drive(events.next())).value.position).toBe(2)
-})
-
 test('pages do not go on in another history, where their cursor would skip events', async () => {
   const world = new World()
   const restored = { 'sekali-history': 'h2' }
   world.script(
     A,
     () => json(200, { events: [stored(4)], next: '4' }),
-    () => json(200, { events: [stored(5)], next: null }, restored),
     () =>
       json(
         409,
@@ -148,7 +93,7 @@ test('pages do not go on in another history, where their cursor would skip event
 
   expect(await world.failure(events.next())).toMatchObject({ code: 'history_changed' })
   const histories = world.asked.map(({ path }) => queryOf(path).get('history'))
-  expect(histories).toEqual([null, null, 'first'])
+  expect(histories).toEqual([null, 'first'])
 })
 
 /** For each position of a shard: the milliseconds since the one before, or null if it is no match. */

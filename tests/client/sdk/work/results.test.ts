@@ -1,10 +1,9 @@
-// The results of a worker: their ids, those that earlier releases have stored, and those that no retry
-// can store.
+// The results of a worker: their ids, and those that no retry can store.
 
 import { describe, expect, test } from 'vitest'
 import type { HttpRequest } from '../../../../client/sdk/platform/transport.ts'
 import type { ResultError } from '../../../../client/sdk/work/results.ts'
-import type { KeyedHandler, WorkOptions } from '../../../../client/sdk/work/work-options.ts'
+import type { JobHandler, WorkOptions } from '../../../../client/sdk/work/work-options.ts'
 import { A, B, type json, problem } from '../world.ts'
 import {
   deadOf,
@@ -21,7 +20,7 @@ import {
 async function work(
   scene: Scene,
   calls: number,
-  handler: (...all: Parameters<KeyedHandler>) => unknown,
+  handler: (...all: Parameters<JobHandler>) => unknown,
   options: WorkOptions = {},
 ) {
   const errors: ResultError[] = []
@@ -91,74 +90,15 @@ describe('the id of a result', () => {
   })
 })
 
-describe('results of earlier releases, named after positions', () => {
-  const legacy = (position: number, id: string) => ({
-    ...invoice({ id }),
-    event_id: `default/${position}/0`,
-  })
+test('a result costs no request beside its ack', async () => {
+  const scene = await openScene()
+  await publish(scene, 1)
 
-  test('are not stored again when the group is replayed', async () => {
-    const scene = await openScene()
-    await publish(scene, 2)
-    await scene.node.publish(legacy(1, 'o1'))
+  await work(scene, 1, invoice)
 
-    expect(await work(scene, 2, invoice, { concurrency: 2 })).toEqual([])
-
-    expect(await ordersOf(scene)).toEqual(['o1', 'o2'])
-  })
-
-  test.each([
-    ['before', [legacy(2, 'old'), { topic: 'orders', event_id: 'new' }]],
-    ['after', [{ topic: 'orders', event_id: 'new' }, legacy(1, 'old')]],
-  ])('do not count for another message if they were imported %s it', async (_, events) => {
-    const scene = await openScene()
-    const timestamp = new Date(scene.node.clock.wallMs()).toISOString()
-    await importInto(
-      scene,
-      events.map((event) => ({ ...event, timestamp })),
-    )
-
-    await work(scene, 1, invoice)
-
-    expect((await ordersOf(scene)).toSorted()).toEqual(['new', 'old'])
-  })
-
-  describe.each(['are forgotten', 'have a timestamp of the handler'])('that %s', (doubt) => {
-    const own = doubt === 'are forgotten' ? {} : { timestamp: '2020-01-01T00:00:00Z' }
-
-    test.each([
-      ['o1', []],
-      ['another', ['o1']],
-    ])('count only with the same content: %s', async (id, added) => {
-      const scene = await openScene()
-      await publish(scene, 1)
-      await scene.node.publish({ ...legacy(1, id), ...own })
-      if (doubt === 'are forgotten')
-        await scene.world.drive(scene.sekali.retention.forget({ topic: 'invoices' }))
-      const before = await ordersOf(scene)
-
-      expect(await work(scene, 1, (message) => ({ ...invoice(message), ...own }))).toEqual([])
-
-      expect(await ordersOf(scene)).toEqual([...before, ...added])
-    })
-  })
-
-  test('are what a worker stores at a node of such a release, where reading the key fails', async () => {
-    const scene = await openScene()
-    await publish(scene, 2)
-    script(scene, async (request) => {
-      if (request.path.includes('legacy_results')) return problem({ code: 'not_found' })
-      const answer = await throughApp(scene.node, request)
-      return { ...answer, text: answer.text.replaceAll(/,"key":"\w+","received_at":"[^"]+"/g, '') }
-    })
-
-    const errors = await work(scene, 2, (message) =>
-      message.id === 'o1' ? invoice(message) : message.key,
-    )
-
-    expect(await eventsOf(scene, 'invoices')).toMatchObject([{ event_id: 'default/1/0' }])
-    expect(errors).toMatchObject([{ message: expect.stringContaining('has no key') }])
-  })
+  const routes = new Set(scene.world.asked.map(({ path }) => path))
+  expect([...routes]).toEqual(['/queue/groups', '/queue/consume', '/queue/ack'])
+  expect(await ordersOf(scene)).toEqual(['o1'])
 })
 
 describe('what no retry can store makes its message dead at once', () => {

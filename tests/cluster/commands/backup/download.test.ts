@@ -1,7 +1,7 @@
 // Which node a backup is read from, and what happens if a node fails or purges in the middle.
 
 import { expect, test, vi } from 'vitest'
-import { CLUSTER_HEADER, FRAME, type Frame } from '../../../../client/contract/files/backup.ts'
+import { FRAME, type Frame } from '../../../../client/contract/files/backup.ts'
 import { restored } from '../../../node/data-dir/restore/tools.ts'
 import type { TestNode } from '../../../node/harness.ts'
 import {
@@ -9,7 +9,6 @@ import {
   expire,
   filesIn,
   joined,
-  listen,
   newFolder,
   publish,
   purge,
@@ -75,20 +74,6 @@ test('if no node gets further, all of them are named, and the folder stays empty
   }
 
   expect(filesIn(folder)).toEqual([])
-})
-
-test('a node of an older release is asked only if no newer one answers', async () => {
-  const node = await servedNode({ logFormatMax: 2 })
-  await publish(node, 'a')
-  const withoutRoute = { url: await listen((_, response) => response.writeHead(404).end('{}')) }
-  const older = await through(node, { without: CLUSTER_HEADER })
-
-  const mixed = await backup([withoutRoute, older, node], newFolder())
-  const old = await backup([withoutRoute, older], newFolder())
-
-  expect(mixed).toMatchObject({ url: node.url, isOlder: false, position: 1 })
-  expect(old).toMatchObject({ url: older.url, isOlder: true, position: 1 })
-  await expect(backup(withoutRoute, newFolder())).rejects.toThrow('is its release too old?')
 })
 
 test('the counts of topics are right if the next node has purged less', async () => {

@@ -49,11 +49,10 @@ export async function served(node: TestNode): Promise<Served> {
 interface Change {
   /** What the client gets. If it is not all, the connection breaks after it. */
   readonly bytes?: (frames: readonly Frame[]) => Uint8Array | Promise<Uint8Array>
-  readonly without?: string
 }
 
 /** Passes GET /backup on to the node, and changes the response. */
-export async function through({ url }: Served, { bytes = joined, without }: Change) {
+export async function through({ url }: Served, { bytes = joined }: Change) {
   const asked: string[] = []
   const proxy = await listen(async (request, response) => {
     asked.push(request.url!)
@@ -61,7 +60,7 @@ export async function through({ url }: Served, { bytes = joined, without }: Chan
     const frames = await framesOf(answer)
     const sent = await bytes(frames)
     const headers = [...answer.headers].filter(([name]) => name.startsWith('sekali-'))
-    response.writeHead(200, Object.fromEntries(headers.filter(([name]) => name !== without)))
+    response.writeHead(200, Object.fromEntries(headers))
     if (sent.length === joined(frames).length) response.end(sent)
     else response.write(sent, () => response.socket?.end())
   })

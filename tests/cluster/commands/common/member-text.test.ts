@@ -23,6 +23,7 @@ function cluster(letters: string, change: Partial<Cluster> = {}): Cluster {
     ...{ self: place === 0, leader: place === 0, counts: true, recently_active: true },
     ...{ state: 'replicate' as const, match_index: 10, lag: 0 },
     newest_log_format: letter in KINDS ? 4 : null,
+    health: letter in KINDS ? ('healthy' as const) : ('away' as const),
   }))
   return {
     ...{ node_id: 'n1', role: 'leader', term: 1, leader: { node_id: 'n1', url: null } },

@@ -69,7 +69,6 @@ test('while a member is down, no silent URL passes as a removed node', async () 
 
 test.each([
   ['no node knows a leader', { says: { leader: null } }],
-  ['the nodes have an older release', { says: { may_fail: undefined } }],
   ['the list has TLS, and the new address has not', { scheme: 'https' }],
 ])('the list stays as it is if %s', async (_, scene) => {
   expect((await asked('n1 n2 n3', { members: 'n1 n2 n4', ...scene })).ids).toBe('n1 n2 n3')

@@ -417,21 +417,6 @@ test('after a shard has given a position out again, the new message gets its own
   expect(nodes[2]!.machine.stats()).toMatchObject({ unique: 2, duplicates: 0 })
 })
 
-test('a result of an earlier release in another shard counts only for its own message', async () => {
-  const [nodes, restored] = [await nodesWith({}), (await nodesWith({}))[1]!]
-  await nodes[1]!.publish(event('payments', 'old'))
-  await nodes[2]!.publish(event('orders', 'default/1:1/0'))
-  restored.clock.advance(60_000)
-  await restored.publish(event('payments', 'new'))
-
-  expect(await workOnPayment(nodes, { other: 'content' })).toMatchObject([
-    { code: 'result_conflict' },
-  ])
-  expect(nodes[2]!.machine.stats().unique).toBe(1)
-  expect(await workOnPayment(nodes.with(1, restored), {})).toEqual([])
-  expect(nodes[2]!.machine.stats().unique).toBe(2)
-})
-
 test('a group over several shards cannot begin after one position', async () => {
   const nodes = await nodesWith({})
 

@@ -2,7 +2,6 @@
 
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { GiveUp, RetryLater } from '../../../../../client/index.ts'
-import { problem } from '../../../../client/sdk/world.ts'
 import { openJobs } from './scene.ts'
 
 const PUSH = {
@@ -11,12 +10,6 @@ const PUSH = {
   onError: () => {},
 }
 const eventsOf = (sekali, topic) => Array.fromAsync(sekali.events({ topic }))
-
-function asOldNode({ body }, pass) {
-  const { create_group, mode } = JSON.parse(body ?? '{}')
-  if (create_group !== undefined) return problem({ code: 'invalid_request', field: 'create_group' })
-  return mode === 'later' ? problem({ code: 'invalid_request', field: 'mode' }) : pass()
-}
 
 describe('RetryLater', () => {
   test('counts no failure, and reports none', async () => {
@@ -38,21 +31,6 @@ describe('RetryLater', () => {
     ])
     expect(() => new RetryLater(Number.NaN)).toThrow('a number of seconds')
   })
-
-  test.each(['old node', 'old format'])(
-    'keeps its wait with an %s, and says that it counts',
-    async (kind) => {
-      const { publish, work, until, network } = await openJobs({ logFormatMax: 7 })
-      if (kind === 'old node') network.through = asOldNode
-      await publish('a')
-
-      const { got, errors } = work('orders', () => Promise.reject(new RetryLater(8)))
-      await until(() => got.length === 2)
-
-      expect(got[1].atMs - got[0].atMs).toSatisfy((ms) => ms >= 8_000 && ms < 15_000)
-      expect(errors[0].message).toContain('counts as a failure')
-    },
-  )
 })
 
 const refused = Object.assign(new Error('connect ECONNREFUSED ::1:5432'), { code: 'ECONNREFUSED' })
@@ -169,20 +147,6 @@ describe('a replay', () => {
     },
   )
 
-  test('stores a correction beside a result that has a legacy id', async () => {
-    const { sekali, orders, publish, work, reaches } = await openJobs()
-    await publish('a')
-    await publish(['default/1/0'], { topic: 'users' })
-    work('orders', () => ({ topic: 'users' }))
-    await reaches('a', 'done')
-    expect(await eventsOf(sekali, 'users')).toHaveLength(1)
-
-    await orders.replay({ id: 'a', name: 'fix', newResults: true })
-    await reaches('a', 'done')
-
-    expect((await eventsOf(sekali, 'users'))[1].event_id).toMatch(/@fix$/)
-  })
-
   test('is pushed with a new webhook-id only with newResults', async () => {
     const { sekali, orders, publish, reaches } = await openJobs()
     await publish('a')
@@ -248,30 +212,26 @@ describe('a message that waits in the process', () => {
   })
 })
 
-describe.each(['new', 'old'])(
-  'at %s nodes, a busy worker ends when its group is removed',
-  (nodeAge) => {
-    test.each([
-      ['succeeds', { start: 'now', order: 'source' }],
-      ['fails', { start: 'now' }],
-      ['succeeds', {}],
-    ])('if its handler %s, with %o', async (outcome, options) => {
-      const { sekali, orders, nodes, network, publish, work, world } = await openJobs()
-      if (nodeAge === 'old') network.through = asOldNode
-      await publish(['old'])
-      await orders.setUp({ start: 'now', ...options })
-      await publish(['new'])
-      const handler = async () => {
-        await nodes[0].request('/queue/groups?topic=orders', { method: 'DELETE' })
-        if (outcome === 'fails') throw new Error('no paper')
-      }
+describe('a busy worker ends when its group is removed', () => {
+  test.each([
+    ['succeeds', { start: 'now', order: 'source' }],
+    ['fails', { start: 'now' }],
+    ['succeeds', {}],
+  ])('if its handler %s, with %o', async (outcome, options) => {
+    const { sekali, orders, nodes, publish, work, world } = await openJobs()
+    await publish(['old'])
+    await orders.setUp({ start: 'now', ...options })
+    await publish(['new'])
+    const handler = async () => {
+      await nodes[0].request('/queue/groups?topic=orders', { method: 'DELETE' })
+      if (outcome === 'fails') throw new Error('no paper')
+    }
 
-      const { worker, ids, errors } = work('orders', handler, options)
+    const { worker, ids, errors } = work('orders', handler, options)
 
-      expect(await world.failure(worker.ended)).toMatchObject({ code: 'group_not_found' })
-      expect(ids()).toEqual(['new'])
-      expect(errors.join()).not.toContain('timeoutSeconds')
-      expect(await sekali.queue.groups()).toEqual([])
-    })
-  },
-)
+    expect(await world.failure(worker.ended)).toMatchObject({ code: 'group_not_found' })
+    expect(ids()).toEqual(['new'])
+    expect(errors.join()).not.toContain('timeoutSeconds')
+    expect(await sekali.queue.groups()).toEqual([])
+  })
+})

@@ -133,20 +133,3 @@ test('sources are summed, listed and discarded over all shards', async () => {
   expect(await all.discard({ source: 'in both' })).toEqual({ count: 4 })
   expect(await idsOf(all, 'waiting')).toEqual([...'abcabc'])
 })
-
-test('a worker sends `fair` only if it is given, and ends if the nodes do not know it', async () => {
-  const { network, publish, work, until, world } = await openJobs()
-  network.through = async ({ body }, pass) => {
-    if (!String(body).includes('"fair"')) return pass()
-    const detail = 'fair: Unrecognized key: "fair"'
-    const problem = { code: 'invalid_request', detail, retryable: false, field: 'fair' }
-    return { status: 422, text: JSON.stringify(problem), header: () => null }
-  }
-  await publish('a')
-
-  const failure = await world.failure(work('orders', undefined, { fair: true }).worker.ended)
-  const { ids } = work('orders')
-
-  expect(String(failure)).toContain('lacks fair groups; upgrade the nodes')
-  await until(() => ids().length === 1)
-})

@@ -14,7 +14,7 @@ test.each([1, 3])('events and results wait for their time, with %i shards', asyn
   const startMs = world.nowMs
   const run_at = new Date(world.clock.wallMs() + 5_000)
   await publish('a', { run_at })
-  await sekali.publisher().publish({ topic: 'orders', event_id: 'b', delay_sec: 2.5 })
+  await sekali.publish({ topic: 'orders', event_id: 'b', delay_sec: 2.5 })
 
   const orders = work('orders', () => ({ topic: 'users', delay_sec: 4 }))
   const users = work('users')
