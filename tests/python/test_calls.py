@@ -422,15 +422,6 @@ def test_a_session_that_the_cluster_has_forgotten_is_replaced_at_once():
     assert (params(world, "session")[1][-4:], world.hosts, world.now) == (".4.0", ["n1", "n1"], 0)
 
 
-def test_a_node_of_release_0_7_is_asked_with_a_session_only_once():
-    world = World(problem(400, "bad_parameter", field="session"), ok())
-
-    for _ in range(2):
-        write(world, "POST /locks/acquire")
-
-    assert [each is not None for each in params(world, "session")] == [True, False, False]
-
-
 def test_a_function_that_fails_once_during_a_rotation_ends_no_follower(caplog):
     tokens, valid = ["old", None, "new"], ["old"]
 

@@ -19,6 +19,7 @@ export const ERROR_KINDS = {
   malformed_body: kind(400, 'The body cannot be decoded'),
   malformed_json: kind(400, 'The body is not well-formed JSON'),
   bad_parameter: kind(400, 'A query parameter or header is not understood'),
+  no_event_id: kind(400, 'The delivery has no id'),
   bad_signature: kind(401, 'The delivery has no valid signature'),
   unauthenticated: kind(401, 'The request does not show who sends it'),
   forbidden: kind(403, 'This client may not do that'),

@@ -40,6 +40,10 @@ export const PROBLEM_GUIDE: Readonly<Record<ErrorCode, ProblemGuide>> = {
     'A query parameter or header is unknown, occurs twice, or has a value that is not allowed. `field` names it.',
     'Correct the request. A misspelt filter is refused, so that it is not ignored by mistake.',
   ),
+  no_event_id: refused(
+    'Only from nodes of older releases: a webhook is authentic, but lacks the id by which it would be deduplicated. `field` names the header or field.',
+    'Check the `kind` of the hook in `HOOKS_FILE`, and for a custom one its `id_header` or `id_field`.',
+  ),
   bad_signature: refused(
     'The signature of a webhook is missing, malformed or wrong; `detail` says which. With `limit`, it is valid, but its time is too far from the clock of this node.',
     'Compare the secret and the `kind` in `HOOKS_FILE` with the sender. A proxy must pass the body on unchanged.',

@@ -411,7 +411,7 @@ export const legacyResultsRequestSchema = z
   .meta({ id: 'LegacyResultsRequest' })
 
 export const legacyResultsAnswerSchema = z
-  .object({ stored: z.array(z.literal(false)) })
+  .object({ stored: z.array(z.boolean().nullable()) })
   .meta({ id: 'LegacyResultsAnswer' })
 
 export const deadQuerySchema = z.object({

@@ -61,7 +61,7 @@ const described = route('nothing', {
     },
   },
   problems: [
-    ...(['bad_signature', 'not_found', 'other_shard', 'unavailable'] as const),
+    ...(['bad_signature', 'not_found', 'no_event_id', 'other_shard', 'unavailable'] as const),
     ...(['body_too_large', 'batch_too_large', 'event_too_large', 'request_timeout'] as const),
     ...(['malformed_body', 'unsupported_media_type'] as const),
     ...WRITES,

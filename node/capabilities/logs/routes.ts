@@ -53,6 +53,7 @@ function refusals(content: Content): Record<number, Answer> {
     413: final('The body, or all its events together, exceed a limit. Nothing is stored.'),
     415: final('The content type or encoding is not taken.'),
     421: final('A topic belongs to another shard. Nothing is stored.'),
+    429: passing('Only from nodes of older releases, in place of 503.'),
     503: passing(
       'There is no leader or no room, the client is over its rate, the outcome is unknown, or the body was too slow.',
     ),

@@ -10,8 +10,10 @@ import { schemaOfTypes } from './types.ts'
 
 const RELEASED = releasedApis()
 
-const ON_PURPOSE: readonly string[] = [
-  // No node of 0.8 sends it.
+const ON_PURPOSE = [
+  // It reads nothing, so it cannot be behind or lack a leader.
+  'POST /queue/legacy_results > gives > 409 > has vanished',
+  'POST /queue/legacy_results > gives > 503 > has vanished',
 ]
 
 function unintendedChanges(released: Schema, today: Schema): string[] {

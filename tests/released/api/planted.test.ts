@@ -61,7 +61,7 @@ describe('types', () => {
   const released = `
     export type Code = 'full' | 'late'
     export class Client {
-      take(options: { max?: number; key?: string }): Promise<{ id: string; code: Code }[]>
+      take(options: { max?: number; key?: string }): Promise<{ id: string; code: Code; at?: Date }[]>
       work(handler: (job: { id: string }) => void): Client
       close(): void
     }
@@ -95,11 +95,17 @@ describe('types', () => {
     expect(changes).toContain('close > takes > parameter 1 > is required now')
   })
 
+  test('may make an optional field certain only in results', ({ directory }) => {
+    const today = released.replace('key?: string', 'key: string').replace('at?: Date', 'at: Date')
+
+    expect(changesBy(today, directory).join('\n')).toMatch(/^(.* key > .*\n?)+$/)
+  })
+
   test('may gain options, results and codes', ({ directory }) => {
     const today = released
       .replace("'late'", "'late' | 'busy'")
       .replace('max?: number', 'max?: number | string; min?: number')
-      .replaceAll('id: string', 'id: string; at: Date')
+      .replaceAll('id: string', 'id: string; since: Date')
       .replace('close(): void', 'close(reason?: string): boolean')
 
     expect(changesBy(today, directory)).toEqual([])

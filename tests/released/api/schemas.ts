@@ -64,6 +64,8 @@ class Comparison {
       const heirs = after.filter(
         (other) => covers(other, one) || (way !== 'in' && covers(one, other)),
       )
+      // A field of a result that was optional may always be there.
+      if (heirs.length === 0 && one.type === 'undefined' && way !== 'in') return []
       if (heirs.length === 0) return [`can no longer be ${nameOf(one)}`]
       return fewest(heirs.map((heir) => this.#ofVariants(one, heir, one.way ?? way)))
     })

@@ -419,6 +419,7 @@ describe('a wrong event for which no call waits', () => {
     let keptThen = 0
     const onRefused = async () => {
       await sekali.publish(eventNumber(9, 'dead'))
+      await expect.poll(countKept, { timeout: 10_000 }).toBeLessThanOrEqual(1)
       keptThen = await countKept()
     }
     const sekali = start(world, { inOrder: true, onRefused })

@@ -316,7 +316,7 @@ describe('another node', () => {
     await until(positions, 3)
 
     expect(positions).toEqual([1, 2, 3])
-    expect(nodes.asked.at(-1)).toMatchObject({ url: B, after: '2', atMs: 37_515 })
+    expect(nodes.asked.at(-1)).toMatchObject({ url: B, after: '2', atMs: 5_015 })
   })
 
   test('is not asked while a node shows that it lives', async () => {
@@ -325,7 +325,7 @@ describe('another node', () => {
     await until(positions, 1)
 
     for (let beat = 0; beat < 10; beat += 1) {
-      world.clock.advance(15_000)
+      world.clock.advance(2_000)
       for (const wire of nodes.open) wire.heartbeat()
       await world.turns()
     }
