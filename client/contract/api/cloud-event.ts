@@ -35,8 +35,6 @@ export const cloudEventSchema = z
 /** A batch of CloudEvents. It may be empty; this is a success without events. */
 export const cloudEventsSchema = z.array(cloudEventSchema).meta({ id: 'CloudEvents' })
 
-export type CloudEvent = z.infer<typeof cloudEventSchema>
-
 /** In binary mode, headers with `ce-` have the attributes, and Content-Type describes the body. */
 export const cloudEventHeadersSchema = z.object({
   'ce-specversion': z.literal('1.0').optional().meta({

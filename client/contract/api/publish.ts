@@ -62,6 +62,5 @@ export const publishAnswerSchema = z
   })
   .meta({ id: 'PublishAnswer' })
 
-export type PublishRequest = z.infer<typeof publishRequestSchema>
 export type PublishResult = z.infer<typeof publishResultSchema>
 export type PublishAnswer = z.infer<typeof publishAnswerSchema>

@@ -96,7 +96,7 @@ export const topicsQuerySchema = z.object({
   ...freshnessQuerySchema.shape,
 })
 
-export const cursorSchema = z.string().min(1).nullable()
+const cursorSchema = z.string().min(1).nullable()
 
 export const eventsPageSchema = z
   .object({
@@ -153,6 +153,5 @@ export const topicsPageSchema = z
 
 export type EventsPage = z.infer<typeof eventsPageSchema>
 export type SeenRequest = z.infer<typeof seenRequestSchema>
-export type SeenAnswer = z.infer<typeof seenAnswerSchema>
 export type SeenEventsAnswer = z.infer<typeof seenEventsAnswerSchema>
 export type TopicsPage = z.infer<typeof topicsPageSchema>

@@ -147,7 +147,7 @@ export const mayFailSchema = count.meta({
   description: 'How many more voters may fail now before the cluster loses its majority.',
 })
 
-export const copiesSchema = count.meta({
+const copiesSchema = count.meta({
   description: 'On how many disks a write is, at least, when it is acknowledged.',
 })
 

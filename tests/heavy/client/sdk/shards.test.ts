@@ -346,10 +346,11 @@ function clientWithin(
   const request = async (url: string, { method, path, body }: HttpRequest): Promise<HttpAnswer> => {
     const shard = Number(new URL(url).port) - 8000
     const headers = { 'content-type': 'application/json' }
-    asked(`${path} to ${shard}`)
+    const [route] = path.split('?')
+    asked(`${route} to ${shard}`)
     const sent = body === null ? {} : { method, body, headers }
     const reply = await nodes()[shard]!.request(path, sent)
-    asked(`${path} answered`)
+    asked(`${route} answered`)
     return { ...reply, header: (name) => reply.headers.get(name) }
   }
   const transport = { request, close: () => {} }
