@@ -45,6 +45,3 @@ export const WAIT_MS_MAX = 30_000
 
 /** If there is no event for this time, GET /subscribe sends a comment. */
 export const STREAM_HEARTBEAT_MS = 2_000
-
-/** How many topics GET /stats shows. GET /topics lists all. */
-export const STATS_TOPICS_MAX = 1_000
