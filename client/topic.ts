@@ -12,7 +12,6 @@ import type { FollowQuery } from './sdk/read/follow.ts'
 import {
   checkedTopics,
   type JobHandler,
-  keyed,
   type Topics,
   type WorkOptions,
 } from './sdk/work/work-options.ts'
@@ -111,7 +110,7 @@ export class Topic<Input, Output = Input> {
     if (typeof options?.group !== 'string' || typeof handler !== 'function')
       throw new TypeError("work() needs a group and a handler: work({ group: 'mailer' }, handler)")
     return this.#client.work(this.#names, options, async (job, context) =>
-      handler(keyed({ ...job, payload: await this.#parse(job) }), context),
+      handler({ ...job, payload: await this.#parse(job) }, context),
     )
   }
 
