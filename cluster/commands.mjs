@@ -96,11 +96,7 @@ export const COMMANDS = /** @type {const} */ ({
       'publishes events: made-up ones, or those of one file or pipe with lines, NDJSON or CSV',
     operand: 'file',
     options: {
-      file: [
-        'FILE|-',
-        'a log, or with --csv a table; it is refused if it may be something else',
-        'many',
-      ],
+      file: ['FILE|-', 'with --csv: a table', 'many'],
       events: ['N', 'how many made-up events (1000)'],
       duplicate: ['SHARE', 'share of repeats among them, 0 to 1 (0.2; or DUP_RATE)'],
       topics: ['N|A,B,…', 'how many topics, or their names (8; or TOPIC)'],
@@ -173,6 +169,11 @@ export const COMMANDS = /** @type {const} */ ({
       nodes: NODES,
       rate: ['N', 'events per second (as many as possible; or RATE_PER_SEC)'],
       deadline: ['SECONDS', 'how long to retry an event before giving up (a day; with --once, 30)'],
+    },
+    refused: {
+      lines: 'name the files without an option',
+      parse: 'leave it out, because lines are always parsed',
+      follow: 'leave it out, because files are followed unless you give --once',
     },
     notes: 'If the nodes require tokens, it needs the rights publish and read.',
   },

@@ -5,4 +5,4 @@ import { runCommand } from './common/args.ts'
 import { oneInput } from './publish/one-input.ts'
 import { publish } from './publish/run.ts'
 
-await runCommand('publish', async (values) => publish({ ...values, lines: await oneInput(values) }))
+await runCommand('publish', (values) => publish({ ...values, lines: oneInput(values) }))

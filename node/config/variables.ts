@@ -12,8 +12,11 @@ import { shardNumber, shardPlaces } from './shard.ts'
 const LOG_FORMAT_LIMIT = 2 ** 16 - 1
 const SHUTDOWN_DELAY_MS_MAX = 600_000
 
-const number = (min: number, max: number) => {
-  const message = `must be a whole number from ${min} to ${max}`
+const OLD_FORMAT_REMEDY =
+  '. A cluster in an older format needs the steps in docs/operations/upgrades.md, "A cluster from before 0.8"'
+
+const number = (min: number, max: number, remedy = '') => {
+  const message = `must be a whole number from ${min} to ${max}${remedy}`
   return z
     .string()
     .regex(/^(0|[1-9]\d{0,15})$/, message)
@@ -111,7 +114,9 @@ export const VARIABLES = z.object({
   TLS_CLIENT_CA_FILE: localPath.optional(),
   SHARD: shardNumber.optional(),
   SHARD_PLACES: shardPlaces.optional(),
-  LOG_FORMAT_MAX: number(OLDEST_SERVED_LOG_FORMAT, LOG_FORMAT_LIMIT).default(LOG_FORMAT_LIMIT),
+  LOG_FORMAT_MAX: number(OLDEST_SERVED_LOG_FORMAT, LOG_FORMAT_LIMIT, OLD_FORMAT_REMEDY).default(
+    LOG_FORMAT_LIMIT,
+  ),
   FSYNC: z.enum(['on', 'off'], "must be 'on' or 'off'").default('on'),
   QUICK_DUPLICATES: z.enum(['on', 'off'], "must be 'on' or 'off'").default('off'),
   DISK_RESERVE_BYTES: number(0, Number.MAX_SAFE_INTEGER).optional(),

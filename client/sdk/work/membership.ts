@@ -49,7 +49,6 @@ export class Membership {
     return this.#until(stopping, async (span) => {
       await this.#connection.caller.checkShard(this.#names.topic, span)
       await setUpGroup(this.#connection, this.#names, options, span)
-      this.#hasJoined = true
     })
   }
 

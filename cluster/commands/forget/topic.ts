@@ -1,7 +1,6 @@
 // Erases a topic or one id in one shard. Both need no right to read, and succeed when they are repeated.
 
 import { isPattern, patternFault, withTopicsBelow } from '../../../client/contract/api/topic.ts'
-import type { ForgetPreview } from '../../../client/sdk/retention/retention-types.ts'
 import type { ShardCall } from '../common/one-call.ts'
 import { belowLines, counted, eventsIn, topicLines } from './lines.ts'
 
@@ -26,7 +25,7 @@ export async function forgetTopic(
   isConfirmed: boolean,
 ): Promise<boolean> {
   const { sekali, print } = call
-  const { topics, below } = await previewOf(call, topic)
+  const { topics, below } = await sekali.retention.previewForget(topic)
   const events = counted(eventsIn(topics), 'event')
   if (topics.length === 0) print(`${topic} has never had an event`)
   else if (!isConfirmed) print(`this would forget ${events} of ${topic}`)
@@ -42,9 +41,5 @@ export async function forgetTopic(
 /** The lines that name them. */
 export async function topicsBelow(call: ShardCall, topic: string): Promise<string[]> {
   if (withTopicsBelow(topic) === null) return []
-  return belowLines(topic, (await previewOf(call, topic)).below)
-}
-
-function previewOf({ sekali }: ShardCall, topic: string): Promise<ForgetPreview> {
-  return sekali.retention.previewForget(topic)
+  return belowLines(topic, (await call.sekali.retention.previewForget(topic)).below)
 }

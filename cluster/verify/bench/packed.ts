@@ -7,7 +7,6 @@ import type { Bench } from './types.ts'
 
 const PACKED_MS_MAX = 1_800_000
 const LOOK_EVERY_MS = 250
-/** An older release lacks these metrics. */
 const PENDING = /^sekali_(?:search_blocks\{summary="pending"\}|pack_pending_blocks) [1-9]/m
 
 export async function untilPacked({ cluster, tell }: Bench): Promise<void> {

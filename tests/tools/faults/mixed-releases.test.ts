@@ -1,8 +1,10 @@
 // Upgrades from releases whose code comes from this clone's history: a rolling one from the last release, and one stop
 // of all nodes for older ones. be81193 reads less from a log line.
 
+import { execFile } from 'node:child_process'
 import { readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
+import { promisify } from 'node:util'
 import { expect } from 'vitest'
 import { nodeProgram } from '../../../cluster/local/node-program.ts'
 import {
@@ -41,6 +43,17 @@ test('nodes of the last release share the cluster, and can come back until the l
     await cluster.waitForAll()
   }
 
+  const forget = [
+    path.join(ROOT, 'cluster/sekali.mjs'),
+    'forget',
+    't',
+    '--nodes',
+    cluster.urls.join(),
+  ]
+  await expect(promisify(execFile)(process.execPath, forget)).rejects.toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('a node runs release 0.8'),
+  })
   await restart('n1', NEW)
   await restart('n2', NEW)
   await restart('n1', OLD)

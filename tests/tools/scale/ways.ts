@@ -76,5 +76,5 @@ export const WAYS = {
   ]),
   file: shipping(['publish']),
   ship: shipping(['ship', '--once']),
-  'parsed-file': shipping(['publish', '--parse']),
+  'parsed-file': shipping(['publish', '--parse', '--lines']),
 }

@@ -139,8 +139,7 @@ function roleText({ report, linked, membership }, fresh) {
  * @param {number | null} ageMs
  */
 function troubleOf({ report, linked, membership }, fresh, ageMs) {
-  if (report === null && linked)
-    return 'Connected, but it sends no reports. It may run an older version.'
+  if (report === null && linked) return 'Connected, but it has sent no report yet.'
   if (report === null) return 'It has not answered yet.'
   if (!fresh) {
     const justNow = ageMs === null || ageMs < JUST_NOW_MS

@@ -122,7 +122,7 @@ describe('judge', () => {
     })
   })
 
-  test('a peer of an older version is there, but sends no reports', () => {
+  test('a peer is there, but sends no reports', () => {
     const silent = { fresh: false, report: null, age_ms: null, digest_check: null }
     const nodes = [node('n1', silent), node('n2'), node('n3')]
 
