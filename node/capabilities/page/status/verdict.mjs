@@ -194,7 +194,7 @@ function silentPhrase(own, nodes, elapsedMs) {
 }
 
 /**
- * A node with an older version sends no reports. But if it is connected, it is running.
+ * A node that is connected is running, even if no report has come from it yet.
  * @param {OverviewNode} node
  */
 const isHeard = ({ fresh, linked, report }) => fresh || (linked && report === null)
