@@ -65,6 +65,7 @@ export type {
   WhichMessages,
 } from './sdk/queue/queue-types.ts'
 export type { FollowQuery } from './sdk/read/follow.ts'
+export type { RecurOptions, Recurring } from './sdk/recurring/recurring.ts'
 export type { RetentionCalls as Retention } from './sdk/retention/retention.ts'
 export type {
   ForgetPreview,

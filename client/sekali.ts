@@ -50,6 +50,7 @@ import { countOf } from './sdk/read/count.ts'
 import { fieldsOf, histogramOf } from './sdk/read/counts.ts'
 import type { FollowQuery } from './sdk/read/follow.ts'
 import { ReadPositions } from './sdk/read/read-positions.ts'
+import { type RecurClient, Scheduler } from './sdk/recurring/recurring.ts'
 import type { RetentionCalls as Retention } from './sdk/retention/retention.ts'
 import { ShardList } from './sdk/shards/shard-list.ts'
 import { oneCluster } from './sdk/target/one-cluster.ts'
@@ -226,7 +227,15 @@ export class Sekali {
     name: Topics,
     schema?: PayloadSchema<Input, Output>,
   ): Topic<Input, Output> {
-    return new Topic(this, this.#connection.payloads, name, schema)
+    const connection = this.#connection
+    const client: RecurClient = {
+      connection,
+      events: (query) => this.events(query),
+      // The next round publishes a run again, so the outbox need not keep it.
+      publish: (events, signal) =>
+        this.#publish(events, connection.span({ signal }), { mayOutlast: false }),
+    }
+    return new Topic(this, connection.payloads, (job) => new Scheduler(client, job), name, schema)
   }
 
   /**

@@ -9,6 +9,7 @@ import type { PayloadJson } from './sdk/base/payload.ts'
 import { PayloadError, type PayloadSchema, pathOf, type Verdict } from './sdk/base/schema.ts'
 import { type FollowedEvent, PUBLISH_OPTIONS, type PublishOptions } from './sdk/client-options.ts'
 import type { FollowQuery } from './sdk/read/follow.ts'
+import type { RecurOptions, Recurring, RecurringJob } from './sdk/recurring/recurring.ts'
 import {
   checkedTopics,
   type JobHandler,
@@ -48,6 +49,7 @@ interface Client {
 export class Topic<Input, Output = Input> {
   readonly #client: Client
   readonly #payloads: PayloadJson
+  readonly #recur: (job: RecurringJob) => Recurring
   readonly #names: readonly string[]
   readonly #schema: PayloadSchema<Input, Output>['~standard'] | undefined
 
@@ -55,11 +57,13 @@ export class Topic<Input, Output = Input> {
   constructor(
     client: Client,
     payloads: PayloadJson,
+    recur: (job: RecurringJob) => Recurring,
     name: Topics,
     schema?: PayloadSchema<Input, Output>,
   ) {
     this.#client = client
     this.#payloads = payloads
+    this.#recur = recur
     this.#names = checkedTopics(name)
     this.#schema = schema?.['~standard']
     if (schema !== undefined && typeof this.#schema?.validate !== 'function')
@@ -103,6 +107,22 @@ export class Topic<Input, Output = Input> {
     const event = this.#built('eventAsync()', payload, fieldsOf('eventAsync()', given))
     await this.#check(event)
     return event
+  }
+
+  /**
+   * Publishes the payload whenever the cron expression falls due, until stop() or the client's close().
+   * Every instance of a program may call it: each run is stored once, under the id `NAME/TIME`.
+   *
+   * @example
+   * ```ts
+   * sekali.topic('reports').recur('daily', {}, { cron: '0 9 * * 1-5', timeZone: 'Europe/Berlin' })
+   * ```
+   */
+  recur(name: string, payload: Input, options: RecurOptions): Recurring {
+    const event = this.#built('recur()', payload, {})
+    const verdict = this.#check(event)
+    verdict?.catch(() => {}) // Each round reports it.
+    return this.#recur({ name, event, options, verdict })
   }
 
   /** A message that does not fit the schema fails with a PayloadError, and is retried like any other. */

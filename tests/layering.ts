@@ -23,7 +23,7 @@ export const ORDER: Readonly<Record<string, string>> = {
   raft: 'core/ ports.ts log/ transport/ ./',
   client:
     'contract/ errors.ts sdk/platform/ sdk/base/ sdk/call/ sdk/publish/ sdk/outbox/ sdk/locks/ ' +
-    'sdk/cache/ sdk/work/ sdk/push/ sdk/queue/ sdk/retention/ sdk/ sdk/read/ sdk/shards/ sdk/target/ ./',
+    'sdk/cache/ sdk/work/ sdk/push/ sdk/queue/ sdk/retention/ sdk/ sdk/recurring/ sdk/read/ sdk/shards/ sdk/target/ ./',
   'client/contract': './ logs/ query/ api/ files/',
   node: 'util/ data-dir/entries.ts leveldb/ machine/ config/ peers/ background/ front/ capabilities/ group/ data-dir/ legacy/first-release/ legacy/ assembly/ ./',
   'node/front': 'access/ admission/ metrics/ api.ts http/ ingest/',
@@ -67,6 +67,7 @@ const REACH: Readonly<Record<string, Reach>> = {
   'raft/': { packages: ['node:', 'dependencies'] },
   // The SDK runs in browsers, too. There, `#platform` and `#outbox` replace the two folders that need more.
   'client/': { packages: ['zod', '@noble/hashes', '#platform', '#outbox'] },
+  'client/sdk/recurring/': { packages: ['zod', 'croner'] },
   'client/sdk/platform/': { packages: ['undici', 'node:'] },
   'client/sdk/outbox/': { packages: ['node:'] },
   'node/': { others: ['raft/', ...CONTRACT], packages: PROGRAM },

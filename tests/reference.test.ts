@@ -27,6 +27,7 @@ import {
   SOURCES_OPTIONS,
 } from '../client/sdk/queue/queue-types.ts'
 import { FOLLOW_OPTIONS } from '../client/sdk/read/follow.ts'
+import { RECUR_OPTIONS } from '../client/sdk/recurring/recurring.ts'
 import { SET_RULES_OPTIONS } from '../client/sdk/retention/retention.ts'
 import { settingsOf, WORK_OPTIONS } from '../client/sdk/work/work-options.ts'
 import { TOPIC_PUBLISH_OPTIONS } from '../client/topic.ts'
@@ -73,6 +74,7 @@ test('every setting is listed with its default', () => {
 test.for<[heading: string, options: object, listedElsewhere?: object]>([
   ['The client', SEKALI_OPTIONS, {}],
   ['Publishing', TOPIC_PUBLISH_OPTIONS],
+  ['Recurring jobs', RECUR_OPTIONS],
   ['Workers', WORK_OPTIONS, SET_UP_OPTIONS],
   ['Group settings', SET_UP_OPTIONS],
   [

@@ -10,7 +10,14 @@ import { volume } from '../volume.ts'
 import { FAULTS, type Fault } from './faults.ts'
 import { type Pause, tableOf } from './pauses.ts'
 import { Stage, TOKENS } from './stage.ts'
-import { CALLS, type Call, installHttpx, LANGUAGES, type Language, Subjects } from './subjects.ts'
+import {
+  CALLS,
+  type Call,
+  installDependencies,
+  LANGUAGES,
+  type Language,
+  Subjects,
+} from './subjects.ts'
 import { publishTicks } from './ticks.ts'
 import { checkValues } from './values.ts'
 import { WAYS, type Way } from './ways.ts'
@@ -34,7 +41,7 @@ const pauses: Pause[] = []
 
 // The fixture needs it to find the leader.
 vi.stubEnv('SEKALI_TOKEN', TOKENS.test)
-beforeAll(installHttpx)
+beforeAll(installDependencies)
 afterAll(() => console.log(`${tableOf(pauses, 'fault')}\n\n${tableOf(pauses, 'way')}`))
 
 for (const [name, fault] of Object.entries(FAULTS)) {

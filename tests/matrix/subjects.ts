@@ -48,13 +48,18 @@ export interface Orders {
 const ROOT = path.join(import.meta.dirname, '..', '..')
 const PROGRAMS = path.join(import.meta.dirname, 'programs')
 const REQUIREMENTS = readFileSync(path.join(ROOT, 'tests', 'python', 'requirements.txt'), 'utf8')
-const HTTPX = /^httpx==.*/m.exec(REQUIREMENTS)![0]
-const PACKAGES = path.join(ROOT, 'node_modules', '.cache', HTTPX.replace('==', '-'))
+const DEPENDENCIES = REQUIREMENTS.match(/^(?:cronsim|httpx)==.*/gm)!
+const PACKAGES = path.join(
+  ROOT,
+  'node_modules',
+  '.cache',
+  DEPENDENCIES.join('-').replaceAll('==', '-'),
+)
 
-export function installHttpx(): void {
+export function installDependencies(): void {
   if (existsSync(path.join(PACKAGES, 'httpx'))) return
-  const install = ['-m', 'pip', 'install', '--quiet', '--compile', '--target', PACKAGES, HTTPX]
-  execFileSync(program('python3', 'python3-pip'), install)
+  const install = ['-m', 'pip', 'install', '--quiet', '--compile', '--target', PACKAGES]
+  execFileSync(program('python3', 'python3-pip'), [...install, ...DEPENDENCIES])
 }
 
 export class Subjects {

@@ -30,6 +30,8 @@ const USE = `
   const lock = await sekali.lock(topic)
   await new Promise((resolve) => sekali.work(topic, { concurrency: 2 }, resolve))
   await lock.release()
+  sekali.topic(topic).recur('yearly', {}, { cron: '0 9 1 1 *', timeZone: 'Europe/Berlin' })
+  for await (const _ of sekali.follow({ topic: 'sekali-recurring.' + topic + '.yearly', after: 0 })) break
   await sekali.close()`
 const MODULES = {
   'use.mjs': `import { Sekali } from 'sekali-client'\n${USE}`,
@@ -193,7 +195,7 @@ test('no link of its page leads out of the package', () => {
   expect(readFileSync(page, 'utf8')).not.toContain('](../')
 })
 
-test('it installs at most three other packages, and 15 MB', async () => {
+test('it installs at most four other packages, and 15 MB', async () => {
   const alone = new Project()
   onTestFinished(() => alone.remove())
   await alone.install(tarball('sekali-client'))
@@ -201,6 +203,6 @@ test('it installs at most three other packages, and 15 MB', async () => {
   const packages = await alone.run('npm', ['ls', '--all', '--parseable'])
   const [kilobytes] = (await alone.run('du', ['-sk', 'node_modules'])).split('\t')
 
-  expect(packages.match(/node_modules/g)!.length).toBeLessThanOrEqual(1 + 3)
+  expect(packages.match(/node_modules/g)!.length).toBeLessThanOrEqual(1 + 4)
   expect(Number(kilobytes)).toBeLessThan(15 * 1024)
 })

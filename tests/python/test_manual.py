@@ -27,6 +27,7 @@ GROUP = sekali.AsyncConsumerGroup
 OPTIONS = {
     "The client": names(sekali.Sekali, sekali.AsyncSekali),
     "Publishing": names(sekali.Sekali.publish) - {"topic", "payload"},
+    "Recurring jobs": names(sekali.Topic.recur) - {"name", "payload"},
     "Workers": names(WorkOptions) - names(GroupSettings),
     "Group settings": names(SetUpOptions),
     "Steering and listing jobs": names(
@@ -93,6 +94,12 @@ def test_the_example_of_a_delay_schedules_its_job(client):
     exec(example("jobs"), {"client": client})
 
     assert client.get("reminders", "trial-16").run_at is not None
+
+
+def test_the_example_of_a_recurring_job_begins_its_schedule(client):
+    exec(example("jobs", "recurring.py"), {"client": client})
+
+    until(lambda: list(client.events("sekali-recurring.reports.daily")))
 
 
 def of_workers(*names):

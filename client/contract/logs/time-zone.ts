@@ -28,7 +28,7 @@ export class TimeZone {
     const [before, after] = this.#around(Math.floor(wallMs / DAY_MS))
     if (before === after) return wallMs - before
     const fitting = [wallMs - before, wallMs - after].filter(
-      (atMs) => atMs + this.#offsetMs(atMs) === wallMs,
+      (atMs) => atMs + this.offsetMs(atMs) === wallMs,
     )
     return (
       fitting.find((atMs) => atMs >= previousMs - DISORDER_MS) ?? fitting.at(-1) ?? wallMs - before
@@ -39,14 +39,15 @@ export class TimeZone {
     let offsets = this.#offsetsMs.get(day)
     if (offsets === undefined) {
       if (this.#offsetsMs.size === DAYS_KEPT) this.#offsetsMs.clear()
-      offsets = [this.#offsetMs((day - 1) * DAY_MS), this.#offsetMs((day + 2) * DAY_MS)]
+      offsets = [this.offsetMs((day - 1) * DAY_MS), this.offsetMs((day + 2) * DAY_MS)]
       this.#offsetsMs.set(day, offsets)
     }
     return offsets
   }
 
-  #offsetMs(atMs: number): number {
-    return offsetMsOf(this.#format!.format(atMs).split('GMT')[1]!)
+  /** How far the zone's clocks are ahead of UTC at this instant. */
+  offsetMs(atMs: number): number {
+    return this.#format === null ? 0 : offsetMsOf(this.#format.format(atMs).split('GMT')[1]!)
   }
 }
 

@@ -78,28 +78,12 @@ test('a moved reminder is scheduled only under its new id', async () => {
   expect(await stateOf('reminders', 'visit-17-v2')).toMatchObject({ state: 'scheduled' })
 })
 
-test('a recurring job is stored once for each slot, and follows daylight saving time', async () => {
-  const schedule = await run('recurring.ts', {}, 'scheduleReports')
+test('the example of a recurring job begins its schedule', async () => {
+  await evaluate(program('docs/guides/jobs.md', 'recurring.ts'), {})
 
-  await schedule({ revision: 1, cron: '0 9 * * *' }, new Date('2040-03-23T00:00Z'))
-  await schedule({ revision: 1, cron: '0 9 * * *' }, new Date('2040-03-24T00:00Z'))
-
-  expect((await stored('reports')).map(({ run_at }) => run_at)).toEqual(
-    ['23T08', '24T08', '25T07', '26T07'].map((slot) => `2040-03-${slot}:00:00.000Z`),
-  )
-})
-
-test('a schedule that is restored under a new revision runs again', async () => {
-  const schedule = await run('recurring.ts', {}, 'scheduleReports')
-  const reporter = sekali.queue.group('reports', 'reporter')
-  const scheduled = () => Array.fromAsync(reporter.messages('scheduled'))
-  await reporter.setUp({ start: 'now' })
-  await schedule({ revision: 2, cron: '0 9 1 1 *' })
-  await reporter.discard({ positions: (await scheduled()).map(({ position }) => position) })
-
-  await schedule({ revision: 3, cron: '0 9 1 1 *' })
-
-  expect(await scheduled()).toHaveLength(3)
+  await expect
+    .poll(() => stored('sekali-recurring.reports.daily'))
+    .toMatchObject([{ payload: { cron: '0 9 * * 1-5', time_zone: 'Europe/Berlin' } }])
 })
 
 test('an urgent job runs beside a backlog that never ends', async () => {

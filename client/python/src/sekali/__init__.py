@@ -32,6 +32,7 @@ from ._queue_models import Reasons as Reasons
 from ._queue_models import Source as Source
 from ._queue_models import Sources as Sources
 from ._queue_models import Steered as Steered
+from ._recurring import Recurring as Recurring
 from ._schema import PayloadError as PayloadError
 from ._sync import Sekali as Sekali
 from ._sync_queue import ConsumerGroup as ConsumerGroup

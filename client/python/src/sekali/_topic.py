@@ -11,8 +11,10 @@ from ._lease import Lock
 from ._message import Message
 from ._models import Event, Published, StoredEvent
 from ._read import FollowOptions
+from ._recurring import CATCH_UP_SECONDS, Recurring
 from ._results import Results
-from ._router import WILDCARDS, levels
+from ._router import WILDCARDS, Router, levels
+from ._schedule import Schedule
 from ._schema import PayloadError, checked_json, loader_of
 from ._wire import encode, event_fields, without_none
 from ._work_options import Topics, WorkerOptions, checked_topics
@@ -36,9 +38,12 @@ class PublishOptions(_Fields, total=False):
 
 
 class _Typed[P]:
-    def __init__(self, name: Topics, model: type[P] | None, omit_unset: bool) -> None:
+    def __init__(
+        self, router: Router, name: Topics, model: type[P] | None, omit_unset: bool
+    ) -> None:
         if omit_unset and model is None:
             raise TypeError("omit_unset needs a model, whose defaults say what is unset")
+        self._router = router
         self._names = checked_topics(name)
         self._load = None if model is None else loader_of(model)
         self._omit_unset = omit_unset
@@ -51,6 +56,22 @@ class _Typed[P]:
             raise InvalidRequest("invalid_event", detail, {"field": "event_id"})
         encode(event_fields(event))
         return event
+
+    def recur(
+        self,
+        name: str,
+        payload: P,
+        *,
+        cron: str,
+        time_zone: str = "UTC",
+        catch_up_seconds: float | timedelta = CATCH_UP_SECONDS,
+    ) -> Recurring:
+        """Publishes the payload whenever the cron expression falls due, from a thread or task.
+
+        Every instance of a program may call it: each run is stored once, under the id NAME/TIME.
+        """
+        event, schedule = self.event(payload), Schedule(cron, time_zone)
+        return Recurring(self._router, name, event, schedule, catch_up_seconds)
 
     @property
     def _name(self) -> str:
@@ -81,7 +102,7 @@ class Topic[P = dict[str, Any]](_Typed[P]):
     def __init__(
         self, client: Sekali, name: Topics, model: type[P] | None, omit_unset: bool = False
     ) -> None:
-        super().__init__(name, model, omit_unset)
+        super().__init__(client._router, name, model, omit_unset)
         self._client = client
 
     def publish(self, event_id: str, payload: P, **options: Unpack[PublishOptions]) -> Published:
@@ -111,7 +132,7 @@ class AsyncTopic[P = dict[str, Any]](_Typed[P]):
     def __init__(
         self, client: AsyncSekali, name: Topics, model: type[P] | None, omit_unset: bool = False
     ) -> None:
-        super().__init__(name, model, omit_unset)
+        super().__init__(client._router, name, model, omit_unset)
         self._client = client
 
     async def publish(

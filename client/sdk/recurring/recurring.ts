@@ -1,0 +1,196 @@
+// Publishes the runs of a recurring job as they fall due. Once a minute, it reads the newest checkpoint,
+// and does what plan.ts decides. No failure ends it: the next round catches up.
+
+import { z } from 'zod'
+import type { StoredEvent } from '../../contract/api/event.ts'
+import { topicFault } from '../../contract/api/topic.ts'
+import { SekaliError } from '../../errors.ts'
+import type { EventInput } from '../base/encode.ts'
+import { guarded } from '../base/guarded.ts'
+import { checked, type Rules, text, whole } from '../base/options.ts'
+import type { Connection } from '../call/connection.ts'
+import type { EventsQuery } from '../client-options.ts'
+import { type Checkpoint, type Progress, planOf } from './plan.ts'
+import { MINUTE_MS, Schedule } from './schedule.ts'
+
+export interface RecurOptions {
+  /** Minute, hour, day, month and weekday, as in `0 9 * * 1-5`. */
+  readonly cron: string
+  /** Such as `Europe/Berlin`. By default UTC, whatever zone the machine has. */
+  readonly timeZone?: string
+  /** A run that is this late is reported instead of published. By default two days. */
+  readonly catchUpSeconds?: number
+}
+
+export const RECUR_OPTIONS: Rules<RecurOptions> = {
+  cron: text,
+  timeZone: text,
+  catchUpSeconds: whole(60),
+}
+
+export interface Recurring {
+  /** This instance publishes no more runs. The client's close() does the same. */
+  stop(): Promise<void>
+  [Symbol.asyncDispose](): Promise<void>
+}
+
+/** @internal */
+export interface RecurringJob {
+  readonly name: string
+  readonly event: EventInput
+  readonly options: RecurOptions
+  /** Of an asynchronous schema. */
+  readonly verdict: Promise<void> | undefined
+}
+
+/** @internal */
+export interface RecurClient {
+  readonly connection: Connection
+  events(query: EventsQuery): AsyncIterable<StoredEvent>
+  /** Resolves only when the cluster has the events. */
+  publish(events: readonly EventInput[], signal: AbortSignal): Promise<unknown>
+}
+
+const CATCH_UP_SECONDS = 2 * 86_400
+/** After an outage, which the client reports by itself. */
+const RETRY_MS = 1_000
+/** One level of a topic. */
+const NAME = /^[\w-]{1,64}$/
+
+const checkpointSchema = z.object({
+  cron: z.string(),
+  time_zone: z.string(),
+  since: z.iso.datetime(),
+  until: z.iso.datetime(),
+})
+
+const iso = (ms: number): string => new Date(ms).toISOString()
+
+/** @internal */
+export class Scheduler implements Recurring {
+  readonly #client: RecurClient
+  readonly #job: RecurringJob
+  readonly #schedule: Schedule
+  readonly #catchUpMs: number
+  readonly #checkpointTopic: string
+  readonly #stopping = new AbortController()
+  readonly #ended: Promise<void>
+  #own: Progress
+  #isFirst = true
+
+  constructor(client: RecurClient, job: RecurringJob) {
+    const options = checked('recur()', job.options ?? {}, RECUR_OPTIONS)
+    const { cron, timeZone = 'UTC', catchUpSeconds = CATCH_UP_SECONDS } = options
+    if (cron === undefined) throw new TypeError("recur() needs cron, such as '0 9 * * 1-5'")
+    client.connection.throwIfClosed()
+    this.#client = client
+    this.#job = job
+    this.#schedule = new Schedule(cron, timeZone)
+    this.#catchUpMs = 1_000 * catchUpSeconds
+    this.#checkpointTopic = checkpointTopicOf(job.event.topic, job.name)
+    const startMs = this.#minuteMs()
+    this.#own = { sinceMs: startMs, untilMs: startMs }
+    this.#ended = this.#run()
+  }
+
+  stop(): Promise<void> {
+    this.#stopping.abort(new Error('the recurring job stops'))
+    return this.#ended
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop()
+  }
+
+  async #run(): Promise<void> {
+    const span = this.#client.connection.spanUntilClosed(this.#stopping.signal)
+    while (!span.isAborted) {
+      const pauseMs = await this.#round().catch((error) => {
+        if (span.isAborted || (error instanceof SekaliError && error.retryable)) return RETRY_MS
+        this.#warn(`cannot publish, and keeps trying: ${error}`)
+        return MINUTE_MS
+      })
+      if (pauseMs > 0) await span.sleep(pauseMs).catch(() => {})
+    }
+  }
+
+  /** Returns the time until the next round. */
+  async #round(): Promise<number> {
+    await this.#job.verdict
+    const newest = await this.#newestCheckpoint()
+    const { missed, runsMs, progress, needsCheckpoint } = planOf({
+      schedule: this.#schedule,
+      catchUpMs: this.#catchUpMs,
+      own: this.#own,
+      isFirst: this.#isFirst,
+      shared: newest && checkpointOf(newest, this.#schedule),
+      nowMs: this.#minuteMs(),
+    })
+    const { signal } = this.#stopping
+    const runs = runsMs.map((atMs) => this.#runAt(iso(atMs)))
+    await this.#client.publish(runs, signal)
+    this.#own = progress
+    this.#isFirst = false
+    if (missed)
+      this.#warn(`has missed its runs from ${iso(missed.firstMs)} to ${iso(missed.untilMs)}`)
+    if (needsCheckpoint) await this.#client.publish([this.#checkpointAfter(newest)], signal)
+    return Math.min(
+      MINUTE_MS,
+      progress.untilMs + MINUTE_MS - this.#client.connection.ports.wallMs(),
+    )
+  }
+
+  async #newestCheckpoint(): Promise<StoredEvent | null> {
+    const query = { order: 'desc', pageSize: 1, consistency: 'linearizable' } as const
+    const where = { topic: this.#checkpointTopic, signal: this.#stopping.signal }
+    for await (const event of this.#client.events({ ...query, ...where })) return event
+    return null
+  }
+
+  /** With `run_at`, an instance whose clock is ahead cannot start a run early. */
+  #runAt(time: string): EventInput {
+    const { name, event } = this.#job
+    return { ...event, event_id: `${name}/${time}`, timestamp: time, run_at: time }
+  }
+
+  /** The instances that have read the same checkpoint in one minute store one successor. */
+  #checkpointAfter(newest: StoredEvent | null): EventInput {
+    const { cron, timeZone } = this.#schedule
+    const [since, until] = [iso(this.#own.sinceMs), iso(this.#own.untilMs)]
+    return {
+      topic: this.#checkpointTopic,
+      event_id: `${newest?.position ?? 0}/${until}`,
+      payload: { cron, time_zone: timeZone, since, until },
+    }
+  }
+
+  #minuteMs(): number {
+    return Math.floor(this.#client.connection.ports.wallMs() / MINUTE_MS) * MINUTE_MS
+  }
+
+  #warn(text: string): void {
+    const { name, event } = this.#job
+    const line = `the recurring job ${name} of ${event.topic} ${text}`
+    guarded('onWarning', () => this.#client.connection.onWarning(line))
+  }
+}
+
+/** It is not below the job's topic, where the workers of a pattern would get it. */
+function checkpointTopicOf(topic: string, name: string): string {
+  if (typeof name !== 'string' || !NAME.test(name))
+    throw new RangeError(`the name ${name} must have 1 to 64 letters, digits, - or _`)
+  const own = `sekali-recurring${topic.startsWith('/') ? '' : '.'}${topic}.${name}`
+  const fault = topicFault(own)
+  if (fault !== null) throw new RangeError(`the topic of the checkpoints, ${own}, ${fault}`)
+  return own
+}
+
+function checkpointOf(event: StoredEvent, { cron, timeZone }: Schedule): Checkpoint | null {
+  const { data } = checkpointSchema.safeParse(event.payload)
+  if (data?.cron !== cron || data.time_zone !== timeZone) return null
+  return {
+    sinceMs: Date.parse(data.since),
+    untilMs: Date.parse(data.until),
+    receivedMs: Date.parse(event.received_at),
+  }
+}
