@@ -100,8 +100,8 @@ const FIXED: Readonly<Record<string, string>> = {
   'messages of one source in a fair group, in flight or awaiting a retry': 'BEGUN_PER_SOURCE_MAX',
   'waiting messages of all fair and ordered groups. A source with a backlog counts as 50 more':
     'PARKED_MAX',
-  'waiting messages that a fair or ordered group keeps in memory, one or two for each source':
-    'READ_AHEAD_MESSAGES_MAX',
+  'memory for the waiting messages of all fair and ordered groups, one or two for each source':
+    'READ_AHEAD_BYTES_MAX',
   'messages of one state that `GET /queue/sources` reads, if the group has not loaded them by source':
     'SOURCES_READ_MAX',
   'memory for dead messages with their reasons, in all groups': 'REASONS_BYTES_MAX',

@@ -136,8 +136,12 @@ export class DedupStateMachine extends ReplicatedState implements EventReader {
     return this.read((position) => this.#queries.block(after, bytesMax, position))
   }
 
-  at(positions: readonly number[], render?: RenderEvent): Promise<readonly Uint8Array[]> {
-    return this.read((position) => this.#queries.at(positions, position, render))
+  at(
+    positions: readonly number[],
+    render?: RenderEvent,
+    admits?: (bytes: number) => boolean,
+  ): Promise<readonly Uint8Array[]> {
+    return this.read((position) => this.#queries.at(positions, position, render, admits))
   }
 
   onTopics(listener: TopicsListener): void {

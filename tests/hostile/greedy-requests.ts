@@ -21,6 +21,8 @@ export interface GreedyRequest {
   readonly body?: (client: number) => string | Uint8Array
   /** What a node that is not busy responds with, or one of these. By default 200. */
   readonly status?: number | readonly number[]
+  /** How many send it at once. By default eight. */
+  readonly clients?: number
   /** Sent as chunks of one byte. */
   readonly isTrickled?: true
 }
@@ -114,6 +116,13 @@ const examples = Object.entries(OPERATIONS).flatMap(([route, operation]) => {
 const large = (client: number, payload: string, topic = 'large') =>
   list(7, (id) => `{"topic":"${topic}","event_id":"${client}-${id}","payload":${payload}}`)
 const TEXT = `{"text":"${'x'.repeat(EVENT_BYTES - 100)}"}`
+
+const sixtyGroups = (order: string): GreedyRequest => ({
+  ...post('/queue/consume', (client) =>
+    JSON.stringify({ topic: 'large', group: `${order}${client}`, max: 16, wait_sec: 20 }),
+  ),
+  clients: 60,
+})
 
 const preview = (levels: string): GreedyRequest => {
   const ruleOf = (rule: number) => ({
@@ -314,6 +323,14 @@ export const OTHERS: Requests = {
   'the largest messages': post('/queue/consume', (client) =>
     JSON.stringify({ topic: 'large', group: `g${client}`, max: 1_000 }),
   ),
+  'the largest messages for sixty groups': sixtyGroups('none'),
+  'sixty ordered groups': {
+    ...post('/queue/groups', (client) =>
+      JSON.stringify({ topic: 'large', group: `source${client}`, order: 'source' }),
+    ),
+    ...{ method: 'PUT', clients: 60 },
+  },
+  'the largest messages for sixty ordered groups': sixtyGroups('source'),
   'the largest page': { path: '/events?topic=large&limit=1000' },
   'the largest page as CloudEvents': {
     path: '/events?topic=large',

@@ -55,11 +55,11 @@ function send(url: string, { method, path, headers, isTrickled }: GreedyRequest,
 }
 
 async function attack(cluster: Cluster, name: string, greedy: GreedyRequest): Promise<void> {
-  const { body = () => undefined, status = 200 } = greedy
+  const { body = () => undefined, status = 200, clients = CLIENTS } = greedy
   const bodies =
     body.length === 0
-      ? Array(CLIENTS).fill(body())
-      : Array.from({ length: CLIENTS }, (_, client) => body(client))
+      ? Array(clients).fill(body())
+      : Array.from({ length: clients }, (_, client) => body(client))
   const leader = cluster.url(await cluster.waitForAll())
   const pids = () => cluster.ids.map((id) => cluster.pid(id))
   const termBefore = await term(cluster)
@@ -101,6 +101,9 @@ const GROUPS = {
     'webhook: unsigned gzip',
     'webhook: ten thousand events in 20 kB',
     'the largest messages',
+    'the largest messages for sixty groups',
+    'sixty ordered groups',
+    'the largest messages for sixty ordered groups',
     'the largest page',
 
     'POST /locks/acquire with millions of objects',

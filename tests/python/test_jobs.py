@@ -14,7 +14,7 @@ import sekali
 from sekali import Event, GiveUp, Message, RetryLater, Steered
 from sekali._failures import how_back
 
-from fakes import LosesFirstResponse
+from fakes import NODES, LosesFirstResponse, ok
 from support import PATIENCE_SECONDS
 
 
@@ -143,6 +143,15 @@ def test_a_removal_without_a_response_is_fenced_and_in_doubt(client, nodes, topi
         lossy.queue.group(topic).remove()
 
     assert len(set(sessions)) == len(sessions) > 1
+
+
+def test_a_redrive_that_stops_early_says_so_and_sends_no_later_positions():
+    transport = httpx.MockTransport(lambda _: ok({"redriven": 7, "stopped_early": True}))
+
+    with sekali.Sekali(NODES[:1], transport=transport) as client:
+        steered = client.queue.group("jobs").redrive(positions=range(1, 1_500))
+
+    assert steered == Steered(7, stopped_early=True)
 
 
 def test_a_discard_and_a_replay_survive_lost_responses(nodes, topic):

@@ -510,7 +510,14 @@ export const redriveRequestSchema = z
   .meta({ id: 'RedriveRequest' })
 
 export const redriveAnswerSchema = z
-  .object({ status: z.literal('ok'), redriven: z.int().nonnegative() })
+  .object({
+    status: z.literal('ok'),
+    redriven: z.int().nonnegative(),
+    stopped_early: z.literal(true).optional().meta({
+      description:
+        'The group had no room for the other messages. Repeat the request when its workers have caught up.',
+    }),
+  })
   .meta({ id: 'RedriveAnswer' })
 
 export const requeueRequestSchema = z.strictObject(ofGroup).meta({ id: 'RequeueRequest' })

@@ -129,7 +129,7 @@ export class ConsumerGroup {
 
   /** Cancels scheduled, waiting, retrying or dead messages. Without `state`, to name a held one gives `invalid_request`. */
   async discard(which: DiscardOptions): Promise<Steered> {
-    const counted = discardAnswerSchema.transform(({ discarded }) => discarded.length)
+    const counted = discardAnswerSchema.transform(({ discarded }) => ({ count: discarded.length }))
     const steering = {
       action: 'discard',
       fields: { state: which?.state ?? undefined },
@@ -143,14 +143,17 @@ export class ConsumerGroup {
 
   /** Runs the messages of a state now: those that you name, or all that the group has room for. */
   redrive(options: RedriveOptions = {}): Promise<Steered> {
-    const counted = redriveAnswerSchema.transform(({ redriven }) => redriven)
+    const counted = redriveAnswerSchema.transform((answer) => ({
+      count: answer.redriven,
+      stoppedEarly: answer.stopped_early,
+    }))
     const fields = { state: options.state ?? 'dead' }
     return this.#steer({ action: 'redrive', fields, counted }, options, REDRIVE_OPTIONS)
   }
 
   /** Delivers messages again that are done. Any other gives `invalid_request`. */
   replay(options: ReplayOptions): Promise<Steered> {
-    const counted = replayAnswerSchema.transform(({ replayed }) => replayed)
+    const counted = replayAnswerSchema.transform(({ replayed }) => ({ count: replayed }))
     const fields = { name: options?.name, new_results: options?.newResults ?? false }
     return this.#steer({ action: 'replay', fields, counted }, options, REPLAY_OPTIONS)
   }

@@ -39,6 +39,8 @@ export interface Steered {
   readonly count: number
   /** A try got no response. What it has changed is not in `count`. */
   readonly maybeMore?: true
+  /** The group had no room for the rest of a redrive. Repeat it when the workers have caught up. */
+  readonly stoppedEarly?: true
 }
 
 export interface SetUpOptions extends GroupSetup, CallOptions {}

@@ -14,8 +14,8 @@ import type { DiscardOptions, Steered, WhichMessages } from './queue-types.ts'
 export interface Steering {
   readonly action: 'discard' | 'redrive' | 'replay'
   readonly fields?: object
-  /** Reads the number of changed messages from a response. */
-  readonly counted: Schema<number>
+  /** Reads what has changed from a response. */
+  readonly counted: Schema<{ readonly count: number; readonly stoppedEarly?: true | undefined }>
 }
 
 /** An `id` or a `source` that is undefined by mistake must not come to mean all messages. */
@@ -51,14 +51,18 @@ export async function steer(
   const { action, fields, counted } = steering
   let count = 0
   let maybeMore = false
+  let stoppedEarly = false
   await inEach(chosen(homes, which), async (home) => {
     for (const [place, part] of (await partsOf(home, group, steering, which, span)).entries()) {
       const tries = new Tries()
       const request = { body: { ...group, ...fields, ...part }, span, tries }
       try {
         const changed = await home.connection.ask(`POST /queue/${action}`, counted, request)
-        count += changed
+        count += changed.count
         maybeMore ||= tries.open
+        stoppedEarly ||= changed.stoppedEarly === true
+        // Later messages must not overtake those that had no room.
+        if (changed.stoppedEarly) break
       } catch (error) {
         if (place > 0)
           throw withNote(error, `it has succeeded for the first ${place * TAKE_MAX} positions`)
@@ -68,7 +72,7 @@ export async function steer(
       }
     }
   })
-  return maybeMore ? { count, maybeMore } : { count }
+  return { count, ...(maybeMore ? { maybeMore } : {}), ...(stoppedEarly ? { stoppedEarly } : {}) }
 }
 
 /** The positions whose state has made a node refuse a request. */

@@ -74,10 +74,7 @@ export async function retry(call: ShardCall, request: QueueRequest): Promise<voi
   const isAll = await change(call, request, 'retried', (positions, { group, examples }) =>
     group.redrive({ positions, state: examples[0]!.state as NonNullable<RedriveOptions['state']> }),
   )
-  if (!isAll)
-    throw new CommandError(
-      'the others have changed their state, or the group is full; repeat the command',
-    )
+  if (!isAll) throw new CommandError('the others have changed their state')
 }
 
 export async function discard(call: ShardCall, request: QueueRequest): Promise<void> {
@@ -123,6 +120,10 @@ async function change(
     const steered = await send(part, choice)
     count += steered.count
     maybeMore ||= steered.maybeMore === true
+    if (steered.stoppedEarly)
+      throw new CommandError(
+        'the group is full; repeat the command when its workers have caught up',
+      )
   }
   const keepsOrder = request.action === 'replay'
   try {

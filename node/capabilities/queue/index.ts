@@ -36,7 +36,7 @@ export const queue: Capability & Replicated = {
   },
   open(node) {
     const { backend, log } = node
-    const messages = new Messages(backend)
+    const messages = new Messages(backend, node.memory)
     const service = new QueueService({
       ...node,
       onFound: messages.keep,

@@ -36,11 +36,11 @@ export class Memory {
   }
 
   refuseIfFull(): void {
-    if (this.full) this.#refuse()
+    if (this.full) this.refuse()
   }
 
   take(bytes: number): void {
-    if (this.#bytes + bytes > this.bytesMax) this.#refuse()
+    if (this.#bytes + bytes > this.bytesMax) this.refuse()
     this.#whole?.take(bytes)
     this.#bytes += bytes
   }
@@ -55,7 +55,7 @@ export class Memory {
     this.#bytes -= bytes
   }
 
-  #refuse(): never {
+  refuse(): never {
     throw new SekaliError('overloaded', 'this node has no room for more requests at the moment', {
       limit: { name: 'pendingBytesMax', value: this.bytesMax },
     })
@@ -70,6 +70,10 @@ export class RequestMemory {
 
   constructor(memory: Memory) {
     this.#memory = memory
+  }
+
+  get bytes(): number {
+    return this.#bytes
   }
 
   take(bytes: number): void {

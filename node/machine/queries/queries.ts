@@ -146,6 +146,7 @@ export class StoreQueries {
     positions: readonly number[],
     last: number,
     render: RenderEvent = eventJson,
+    admits?: (bytes: number) => boolean,
   ): Promise<Uint8Array[]> {
     const isForgotten = this.#hiding()
     const events: Uint8Array[] = []
@@ -169,7 +170,9 @@ export class StoreQueries {
         for (const position of positionsIn(group, { ...span, to: positions.at(-1)! })) {
           passDeletedBefore(position)
           if (position !== positions[events.length]) continue
-          const event = isForgotten(cursor, position) ? FORGOTTEN : render(cursor, position)
+          const isKept = !isForgotten(cursor, position)
+          if (isKept && admits?.(cursor.size) === false) return events
+          const event = isKept ? render(cursor, position) : FORGOTTEN
           bytes += event.length
           if (bytes > PAGE_BYTES_MAX && events.length > 0) return events
           events.push(event)

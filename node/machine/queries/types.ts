@@ -136,9 +136,14 @@ export interface EventReader {
   block(after: number, bytesMax: number): Promise<EventBlock | null>
   /**
    * The positions must be in ascending order. If the events are too large for one answer, only the
-   * first ones are returned, but at least one.
+   * first ones are returned, but at least one. The read also ends before an event whose size `admits`
+   * refuses, even before the first.
    */
-  at(positions: readonly number[], render?: RenderEvent): Promise<readonly Uint8Array[]>
+  at(
+    positions: readonly number[],
+    render?: RenderEvent,
+    admits?: (bytes: number) => boolean,
+  ): Promise<readonly Uint8Array[]>
   onTopics(listener: TopicsListener): void
   /** The position of an applied event with this id and content, if its id is in memory. It may have expired. */
   recentOriginal(event: EventCursor): number | null

@@ -7,6 +7,7 @@ import { QueueMachine } from '../../../node/capabilities/queue/replicated/queue-
 import { jobsOf } from '../../node/capabilities/queue/jobs.ts'
 import { openNode } from '../../node/harness.ts'
 import { seededRandom } from '../../raft/log-contract.ts'
+import { Backlogs } from './backlogs.ts'
 import { Tenants } from './tenants.ts'
 import { Turns } from './turns.ts'
 
@@ -137,7 +138,9 @@ class History {
   async redrive() {
     const dead = this.turns.inState('dead')
     const fitting = Math.min(dead.length, UNFINISHED_PER_GROUP_MAX - this.turns.live.length)
-    const { redriven } = await this.api.send('redrive')
+    const { redriven, stopped_early = false } = await this.api.send('redrive')
+    assert(stopped_early || redriven >= dead.length, 'a redrive stops early in silence')
+    if (stopped_early) this.remedies.add('repeat redrive')
     assert(redriven >= fitting, `a redrive ran ${redriven} messages, but ${fitting} had room`)
     for (const job of dead.slice(0, redriven)) this.turns.revived(job)
   }
@@ -190,6 +193,10 @@ class History {
 export async function runHistory(seed, remedies) {
   await onNewNode((node) => new History(node, seed, remedies).run())
   await onNewNode((node) => new Tenants(node, seed, remedies).run())
+}
+
+export function runBacklogs(seed, remedies) {
+  return onNewNode((node) => new Backlogs(node, seed, remedies).run())
 }
 
 async function onNewNode(run) {

@@ -5,8 +5,8 @@ import { Worker } from 'node:worker_threads'
 import { expect, onTestFinished, test } from 'vitest'
 import { volume } from '../../volume.ts'
 
-async function outcomeWith(edits) {
-  const workerData = { edits, seeds: volume(20, 400) }
+async function outcomeWith(edits, ofBacklogs = false) {
+  const workerData = { edits, ofBacklogs, seeds: ofBacklogs ? volume(3, 40) : volume(20, 400) }
   const thread = new Worker(new URL('thread.ts', import.meta.url), { workerData })
   onTestFinished(() => thread.terminate())
   const [outcome] = await once(thread, 'message')
@@ -24,12 +24,31 @@ test('the queue makes progress, and the histories reach every limit', async () =
       'discard source',
       'redrive dead',
       'redrive retrying',
+      'repeat redrive',
       'workers finish',
     ],
   })
 })
 
+test('groups that read ahead leave room for a redrive, a replay and a scheduled job', async () => {
+  expect(await outcomeWith([], true)).toEqual({ violation: null, remedies: ['repeat redrive'] })
+})
+
+test('it finds the planted bug: reading ahead takes all room', async () => {
+  const file = 'node/capabilities/queue/local/waiting-workers.ts'
+  const edit = { file, find: 'roomForNew(group, aheadBytes)', put: 'roomForNew(group)' }
+
+  expect((await outcomeWith([edit], true)).violation).toMatch(/has no room|is full/)
+})
+
 test.for([
+  {
+    bug: 'a redrive hides that it has stopped early',
+    file: 'routes/steering-routes.ts',
+    find: '...(stoppedEarly &&',
+    put: '...(false &&',
+    violation: 'stops early in silence',
+  },
   {
     bug: 'retries always go first',
     file: 'replicated/ready.ts',

@@ -17,18 +17,28 @@ const SMALL = {
   PARKED_PER_RECORD_MAX: 5,
 }
 
-const limits = Object.entries(SMALL).map(([name, value]) => ({
+/** For the histories of backlogs, which need more room than the spare messages of their workers take. */
+const ROOMY = { QUEUE_BYTES_MAX: 800_000, GROUP_BYTES_MIN: 4_000 }
+const READ_AHEAD = {
+  file: 'node/capabilities/queue/local/read-ahead.ts',
+  find: /const READ_AHEAD_BYTES_MAX = .*/,
+  put: `const READ_AHEAD_BYTES_MAX = ${ROOMY.QUEUE_BYTES_MAX / 2}`,
+}
+
+const { ofBacklogs } = workerData
+const limits = Object.entries(ofBacklogs ? ROOMY : SMALL).map(([name, value]) => ({
   file: 'node/capabilities/queue/replicated/limits.ts',
   find: new RegExp(`const ${name} = .*`),
   put: `const ${name} = ${value}`,
 }))
-editWhileLoading([...limits, ...workerData.edits])
-const { runHistory } = await import('./history.ts')
+editWhileLoading([...limits, ...(ofBacklogs ? [READ_AHEAD] : []), ...workerData.edits])
+const { runBacklogs, runHistory } = await import('./history.ts')
+const run = ofBacklogs ? runBacklogs : runHistory
 
 const remedies = new Set()
 let violation = null
 for (let seed = 1; seed <= workerData.seeds && violation === null; seed += 1) {
-  await runHistory(seed, remedies).catch((error) => {
+  await run(seed, remedies).catch((error) => {
     violation = `seed ${seed}: ${error.message}`
   })
 }

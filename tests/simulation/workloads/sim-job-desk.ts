@@ -12,6 +12,7 @@ import { setUpGroup } from '../../../node/capabilities/queue/routes/set-up.ts'
 import { positionFor } from '../../../node/capabilities/queue/routes/start.ts'
 import { RetentionService } from '../../../node/capabilities/retention/retention-service.ts'
 import { Admission } from '../../../node/front/admission/admission.ts'
+import { Memory } from '../../../node/front/admission/memory.ts'
 import type { Life } from '../world/life.ts'
 import type { SimNode } from '../world/sim-node.ts'
 import type { Stream } from '../world/stream.ts'
@@ -57,7 +58,7 @@ function delayReads(events: EventReader, process: Life, random: Stream): void {
 export function openDesk({ running, process }: SimNode, world: World) {
   const { backend } = running!
   delayReads(backend.events, process, world.streams.jobs)
-  const messages = new Messages(backend)
+  const messages = new Messages(backend, new Memory(Number.POSITIVE_INFINITY))
   const node = {
     backend,
     admission: new Admission(PENDING_MAX, { refuseIfFull: () => {} }),

@@ -4,6 +4,7 @@
 import { Messages } from '../../../node/capabilities/queue/local/messages.ts'
 import { QueueService } from '../../../node/capabilities/queue/local/queue-service.ts'
 import { Admission } from '../../../node/front/admission/admission.ts'
+import { Memory } from '../../../node/front/admission/memory.ts'
 import type { Group } from '../../../node/group/group.ts'
 import { broken } from '../checks/broken.ts'
 import type { SimNode } from '../world/sim-node.ts'
@@ -33,7 +34,7 @@ export class SlowWorker {
     const random = world.streams.queue
     this.#isForgotten = isForgotten
     this.#connections = new Connections(world, nodes, random, ({ backend, machine }) => {
-      const messages = new Messages(backend)
+      const messages = new Messages(backend, new Memory(Number.POSITIVE_INFINITY))
       const service = new QueueService({
         backend,
         admission: new Admission(PENDING_MAX, { refuseIfFull: () => {} }),

@@ -57,6 +57,8 @@ class Steered:
     count: int
     maybe_more: bool = False
     """An attempt got no response. What it has changed is not in `count`."""
+    stopped_early: bool = False
+    """The group had no room for the rest of a redrive. Repeat it after workers catch up."""
 
 
 @dataclass(slots=True)

@@ -62,6 +62,9 @@ async def steer(
             changed = reply.body[_COUNTED[action]]
             steered.count += len(changed) if isinstance(changed, list) else changed
             steered.maybe_more |= reply.repeated
+            if reply.body.get("stopped_early"):
+                steered.stopped_early = True
+                return  # Later messages must not overtake those that had no room.
 
     await in_each(clusters, send, writes=True)
     return steered

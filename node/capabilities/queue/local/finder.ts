@@ -14,6 +14,7 @@ import { keyingOf } from '../replicated/keys.ts'
 import type { Match, Point, Stock } from '../replicated/ops.ts'
 import { isPassed, pointAfter } from '../replicated/stock.ts'
 import { DueEvents, type DueSource, matchOf } from './due-events.ts'
+import { paddingOf } from './padding.ts'
 
 const FOUND_IN_MEMORY_MAX = 4_000
 const PAGE_MATCHES_MAX = 2_000
@@ -185,8 +186,7 @@ export class Finder {
     const ascending = due.map(([position]) => position).sort((one, other) => one - other)
     await events.at(ascending, (event, position) => {
       onFound(event, position)
-      // With large events, the read then ends at the size of a page.
-      return event.bytes.subarray(event.start, event.end)
+      return paddingOf(event.size)
     })
   }
 

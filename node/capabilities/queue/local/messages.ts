@@ -1,11 +1,13 @@
 // Turns the messages of the queue into the JSON text that workers get. The node keeps each text in
 // memory until a worker takes the message, so it need not read the event again.
 
+import { type Memory, RequestMemory } from '../../../front/admission/memory.ts'
 import type { Backend } from '../../../front/api.ts'
 import { messageJson, PAGE_BYTES_MAX, type RenderEvent } from '../../events/index.ts'
 import { positionOf } from '../replicated/bundle.ts'
 import type { Group } from '../replicated/group.ts'
 import type { Delivery, Nack, Taken } from '../replicated/ops.ts'
+import { paddingOf } from './padding.ts'
 
 /** Gives back what is not delivered now, and ends what can never be. */
 interface Returning {
@@ -18,23 +20,29 @@ const KEPT_BYTES_MAX = 16 * 1024 * 1024
 const KEPT_EVENT_BYTES_MAX = 64 * 1024
 /** After a miss. So many deliveries must follow before the next such read, because it may be in vain. */
 const READ_AHEAD = { events: 1_000, deliveries: 250, scanMax: 5_000 }
+/** A response grows beyond this size only while the node uses less than this share of its memory for requests. */
+const SMALL_RESPONSE_BYTES = 1024 * 1024
+const LARGE_RESPONSES_SHARE = 1 / 2
 const NO_TEXT = new Uint8Array(0)
 
-function endOf([, count, isSuspect, replay]: Delivery): string {
+function textOf(head: Uint8Array, [, count, isSuspect, replay]: Delivery): string | null {
+  if (head.length === 0) return null
   let fields = isSuspect ? ',"suspect":true' : ''
   if (replay !== undefined) fields += `,"replay":${JSON.stringify(replay.name)}`
   if (replay?.hasNewResults) fields += ',"new_results":true'
-  return `${fields},"deliveries":${count}}`
+  return `${head}${fields},"deliveries":${count}}`
 }
 
 export class Messages {
   readonly #events: Backend['events']
+  readonly #memory: Memory
   readonly #heads = new Map<number, Uint8Array>()
   #bytes = 0
   #cutsVersion = 0
   readonly #deliveriesUntilReadAhead = new WeakMap<Group, number>()
 
-  constructor({ events }: Backend) {
+  constructor({ events }: Backend, memory: Memory) {
+    this.#memory = memory
     this.#events = events
   }
 
@@ -61,44 +69,82 @@ export class Messages {
 
   /**
    * Null for a message whose event is forgotten. If the messages together are larger than
-   * PAGE_BYTES_MAX, returns only the first ones.
+   * PAGE_BYTES_MAX, or than the node has memory for, returns only the first ones, but at least one.
    */
   async texts(deliveries: readonly Delivery[]): Promise<(string | null)[]> {
+    const held = new RequestMemory(this.#memory)
+    try {
+      const heads = await this.#headsOf(deliveries, held)
+      if (heads.length === 0 && deliveries.length > 0) this.#memory.refuse()
+      return heads.map((head, place) => textOf(head, deliveries[place]!))
+    } finally {
+      held.giveBack()
+    }
+  }
+
+  /** Gives back to the group what does not fit into the response. Without memory, that is all of it. */
+  async read(service: Returning, group: Group, { token, messages }: Taken): Promise<string[]> {
+    if (group.readsAhead) this.#readAheadOnMiss(group, messages)
+    const held = new RequestMemory(this.#memory)
+    try {
+      const heads = await this.#headsOf(messages, held)
+      const positions = messages.slice(heads.length).map(positionOf)
+      if (positions.length > 0) await service.nack(group, { token, positions, mode: 'release' })
+      const forgotten = messages.filter((_, place) => heads[place]?.length === 0)
+      if (forgotten.length > 0) await service.drop(group, forgotten.map(positionOf), token)
+      return heads
+        .map((head, place) => textOf(head, messages[place]!))
+        .filter((text) => text !== null)
+    } finally {
+      // The caller responds without another wait, and the server counts what is not yet sent.
+      held.giveBack()
+    }
+  }
+
+  /** Those of the first deliveries. That of a forgotten event is empty. */
+  async #headsOf(deliveries: readonly Delivery[], held: RequestMemory): Promise<Uint8Array[]> {
     const { version } = this.#events.cuts
     if (version !== this.#cutsVersion) this.#forgetAll()
     this.#cutsVersion = version
-    const heads = deliveries.map(([position]) => this.#takeHead(position))
-    const unknown = deliveries.filter((_, place) => heads[place] === undefined)
-    const read = unknown.length === 0 ? null : await this.#readHeads(unknown.map(positionOf))
-    const texts: (string | null)[] = []
+    const kept = deliveries.map(([position]) => this.#takeHead(position))
+    const unknown = deliveries.filter((_, place) => kept[place] === undefined)
+    const read = unknown.length === 0 ? null : await this.#readHeads(unknown.map(positionOf), held)
+    const heads: Uint8Array[] = []
     let bytes = 0
-    for (const [place, delivery] of deliveries.entries()) {
-      const head = heads[place] ?? read!.get(delivery[0])
+    for (const [place, [position]] of deliveries.entries()) {
+      const head = kept[place] ?? read!.get(position)
       bytes += head?.length ?? 0
-      if (head === undefined || (bytes > PAGE_BYTES_MAX && texts.length > 0)) break
-      const isForgotten = head.length === 0
-      texts.push(isForgotten ? null : `${head}${endOf(delivery)}`)
+      if (head === undefined || (bytes > PAGE_BYTES_MAX && heads.length > 0)) break
+      held.owe(kept[place]?.length ?? 0)
+      heads.push(head)
     }
-    return texts
+    return heads
   }
 
-  /** Large events may be missing, but not the first. Scheduled messages are not in the order of their positions. */
-  async #readHeads(positions: readonly number[]): Promise<Map<number, Uint8Array>> {
+  /** It has the first event, or none. Scheduled messages are not in the order of their positions. */
+  async #readHeads(
+    positions: readonly number[],
+    held: RequestMemory,
+  ): Promise<Map<number, Uint8Array>> {
     const ascending = positions.toSorted((one, other) => one - other)
-    const found = await this.#events.at(ascending, messageJson)
+    const found = await this.#events.at(ascending, messageJson, (bytes) =>
+      this.#admits(bytes, held),
+    )
     const heads = new Map(found.map((head, place) => [ascending[place]!, head]))
-    return heads.has(positions[0]!) ? heads : this.#readHeads(positions.slice(0, found.length))
+    if (heads.size === 0 || heads.has(positions[0]!)) return heads
+    held.giveBack()
+    return this.#readHeads(positions.slice(0, found.length), held)
   }
 
-  async read(service: Returning, group: Group, { token, messages }: Taken): Promise<string[]> {
-    if (group.readsAhead) this.#readAheadOnMiss(group, messages)
-    const texts = await this.texts(messages)
-    if (texts.length === messages.length && !texts.includes(null)) return texts as string[]
-    const positions = messages.slice(texts.length).map(([position]) => position)
-    if (positions.length > 0) await service.nack(group, { token, positions, mode: 'release' })
-    const forgotten = messages.filter((_, place) => texts[place] === null)
-    if (forgotten.length > 0) await service.drop(group, forgotten.map(positionOf), token)
-    return texts.filter((text) => text !== null)
+  /** Counts an event towards the node's memory, before its text is built. */
+  #admits(bytes: number, held: RequestMemory): boolean {
+    const memory = this.#memory
+    const isSmall = held.bytes === 0 || held.bytes + bytes <= SMALL_RESPONSE_BYTES
+    const fits = isSmall
+      ? !memory.full
+      : memory.bytes + bytes <= LARGE_RESPONSES_SHARE * memory.bytesMax
+    if (fits) held.owe(bytes)
+    return fits
   }
 
   /** Such a group has loaded its backlog long ago. Its next messages are mostly the neighbours of the last. */
@@ -114,9 +160,7 @@ export class Messages {
       const isCurrent = version === cuts.version && generation === this.#events.generation
       const waits = group.messages.get(position)?.state === 'waiting' || group.parked.has(position)
       if (isCurrent && waits) this.keep(event, position)
-      return event.size > KEPT_EVENT_BYTES_MAX
-        ? event.bytes.subarray(event.start, event.end)
-        : NO_TEXT
+      return event.size > KEPT_EVENT_BYTES_MAX ? paddingOf(event.size) : NO_TEXT
     }
     const { events: limit, scanMax } = READ_AHEAD
     const query = { topic: group.record.topic, order: 'asc', limit, scanMax, render } as const

@@ -20,6 +20,12 @@ import { matchesOf, matchOf, readEach } from './due-events.ts'
 
 type Ask = <Result>(op: QueueOp, checks?: readonly AddressedOp[]) => Promise<Result>
 
+export interface Run {
+  readonly count: number
+  /** The group had no room for some of the messages. */
+  readonly stoppedEarly: boolean
+}
+
 export class Steering {
   readonly #events: EventReader
   readonly #machine: QueueMachine
@@ -34,7 +40,7 @@ export class Steering {
   }
 
   /** It goes through the positions once, so one that dies again meanwhile is not run twice. */
-  async redrive(group: Group, named?: readonly number[]): Promise<number> {
+  async redrive(group: Group, named?: readonly number[]): Promise<Run> {
     let count = 0
     for (const positions of named ? [named] : this.#dead(group.number)) {
       const keyed = keyingOf(group.record) === 'none' ? [] : positions
@@ -48,9 +54,10 @@ export class Steering {
       })
       count += redriven
       // Going on would let later messages overtake those that had no room.
-      if (redriven < positions.length && group.deadLetters.get(positions.at(-1)!)) break
+      if (redriven < positions.length && positions.some((at) => group.deadLetters.get(at)))
+        return { count, stoppedEarly: true }
     }
-    return count
+    return { count, stoppedEarly: false }
   }
 
   *#dead(number: number): Generator<number[]> {
@@ -107,7 +114,7 @@ export class Steering {
   }
 
   /** Without positions, those that are retrying now. One that fails again meanwhile is not run twice. */
-  async retryNow(group: Group, positions?: readonly number[]): Promise<number> {
+  async retryNow(group: Group, positions?: readonly number[]): Promise<Run> {
     const left = [...new Set(positions ?? group.in('later').map(({ position }) => position))]
     let count = 0
     do {
@@ -119,25 +126,30 @@ export class Steering {
         nowMs: this.#nowMs(),
       })
     } while (left.length > 0)
-    return count
+    return { count, stoppedEarly: false }
   }
 
   /** Without positions, as many as the group has room for, the earliest first. */
-  async runNow(group: Group, positions?: readonly number[]): Promise<number> {
-    const run = (matches: readonly Match[]): Promise<number> =>
-      this.#ask({ type: 'runNow', group: group.number, matches, nowMs: this.#nowMs() })
-    if (positions !== undefined) {
-      const matches = await this.#own(group, positions)
-      return run(matches.filter(([, , runAtMs = 0]) => runAtMs > this.#events.dueToMs))
-    }
+  async runNow(group: Group, positions?: readonly number[]): Promise<Run> {
+    const named = positions && (await this.#own(group, positions))
+    const pages = named
+      ? [named.filter(([, , runAtMs = 0]) => runAtMs > this.#events.dueToMs)]
+      : this.#scheduled(group)
     let count = 0
     try {
-      for await (const matches of this.#scheduled(group)) count += await run(matches)
+      for await (const matches of pages) {
+        const op = { type: 'runNow', group: group.number, matches, nowMs: this.#nowMs() } as const
+        const started = await this.#ask<number>(op)
+        count += started
+        if (started < matches.length && matches.some((match) => isAhead(match, group)))
+          return { count, stoppedEarly: true }
+      }
     } catch (error) {
       const isFull = error instanceof SekaliError && error.code === 'limit_reached'
       if (!isFull || count === 0) throw error
+      return { count, stoppedEarly: true }
     }
-    return count
+    return { count, stoppedEarly: false }
   }
 
   /** Only those stored so far: a job that schedules its successor would never end otherwise. */

@@ -16,16 +16,12 @@ import type { QueueMachine } from '../replicated/queue-machine.ts'
 import { allowanceOf, growsAtMs } from '../replicated/rate.ts'
 import type { Finder } from './finder.ts'
 import { fullError } from './full.ts'
+import { readAheadBytesOf } from './read-ahead.ts'
 
 const SPARE_MESSAGES = 100
 const REFILL_EXTRA = SPARE_MESSAGES / 5
 /** In one op of a group that reads ahead. */
 const LOADED_AT_ONCE_MAX = 2_000
-/**
- * Waiting messages in memory, of which each source has one or two. Beyond it, a group loads only what its
- * workers lack, so that a backlog of very many sources leaves room for a redrive or a replay.
- */
-export const READ_AHEAD_MESSAGES_MAX = 50_000
 const EVENTS_WITHOUT_MATCH_MAX = 100_000
 /** Longer than any sleep between two ticks. */
 const TIMER_MS_MAX = 500
@@ -168,9 +164,10 @@ export class WaitingWorkers {
     const missing = this.#messagesInFlight + max + SPARE_MESSAGES - ready
     if (!group.readsAhead)
       return missing > 0 ? finder.stock(number, group, missing, REFILL_EXTRA) : null
-    if (missing <= 0 && group.counts.waiting >= READ_AHEAD_MESSAGES_MAX) return null
-    const room = Math.min(LOADED_AT_ONCE_MAX, machine.roomForNew(group))
-    return room > 0 ? finder.stock(number, group, room, 0) : null
+    const aheadBytes = readAheadBytesOf(group, machine.groups, machine.roomBytesOf(group))
+    const needed = missing > 0 ? Math.min(missing + REFILL_EXTRA, machine.roomForNew(group)) : 0
+    const wanted = Math.max(needed, machine.roomForNew(group, aheadBytes))
+    return wanted > 0 ? finder.stock(number, group, Math.min(wanted, LOADED_AT_ONCE_MAX), 0) : null
   }
 
   #supplyOf(group: Group, { skipsSuspects }: Pick<Wanted, 'skipsSuspects'>): number {

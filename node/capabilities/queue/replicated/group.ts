@@ -42,6 +42,7 @@ export class Group {
   /** The same for the token of the last take. */
   lastToken = 0
   #bytes = 0
+  #waitingBytes = 0
   #keyedCount = 0
   readonly #usage: SharedUsage
 
@@ -67,6 +68,11 @@ export class Group {
 
   get liveBytes(): number {
     return this.#bytes
+  }
+
+  /** The part of `liveBytes` that waiting messages take. */
+  get waitingBytes(): number {
+    return this.#waitingBytes
   }
 
   /** True if it loads its whole backlog, and not only what workers ask for. */
@@ -170,6 +176,7 @@ export class Group {
     this.counts[state] += sign
     if (bundle === PARKED) return
     if (state !== 'dead') this.#bytes += sign * bytesOf(key)
+    if (state === 'waiting') this.#waitingBytes += sign * bytesOf(key)
     if (key !== undefined) this.#keyedCount += sign
     this.#usage.bytes += sign * bytesOf(key)
   }

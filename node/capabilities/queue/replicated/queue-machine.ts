@@ -190,11 +190,18 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
     return this.roomForNew(group) <= 0
   }
 
-  /** So many more events the group can load at least. */
-  roomForNew(group: Group): number {
+  roomBytesOf(group: Group): number {
+    return this.#groups.roomOf(group).bytes
+  }
+
+  /** So many more events the group can load at least, in no more than `bytesMax`. */
+  roomForNew(group: Group, bytesMax = Number.POSITIVE_INFINITY): number {
     const { count, bytes } = this.#groups.roomForNew(group)
     const names = keyingOf(group.record) === 'topic and source' ? 2 : 1
-    const fitting = Math.min(count, Math.floor(bytes / (names * MESSAGE_BYTES_MAX)))
+    const fitting = Math.min(
+      count,
+      Math.floor(Math.min(bytes, bytesMax) / (names * MESSAGE_BYTES_MAX)),
+    )
     return group.readsAhead ? Math.min(fitting, this.#groups.parkingRoomOf(group)) : fitting
   }
 

@@ -130,7 +130,7 @@ export function groupRoutes(api: QueueApi) {
         description:
           'They stay here until somebody redrives them, or acks them by their positions.',
         answer: deadAnswerSchema,
-        problems: ['no_leader', 'behind', 'group_not_found', 'position_ahead'],
+        problems: ['no_leader', 'behind', 'overloaded', 'group_not_found', 'position_ahead'],
       }),
       query(deadQuerySchema, { topic: 'orders' }),
       async (c) => {

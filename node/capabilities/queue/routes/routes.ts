@@ -78,6 +78,7 @@ export function workerRoutes(api: QueueApi) {
           ...READS_JSON,
           'invalid_request',
           ...WRITES,
+          'overloaded',
           'limit_reached',
           'group_not_found',
           'group_overlaps',
@@ -220,7 +221,8 @@ async function consume(api: QueueApi, request: HotRequest): Promise<Answer> {
   let taken = await service.take(group, wish)
   let texts = await messages.read(service, group, taken)
   while (taken.token !== 0 && texts.length === 0) {
-    // All of these events are forgotten.
+    // All of these events are forgotten, or the node had no memory for them.
+    api.memory.refuseIfFull()
     const spentMs = monotonicMs() - startMs
     if (spentMs >= wish.waitMs + SKIPPING_MS_MAX) break
     taken = await service.take(group, { ...wish, waitMs: Math.max(0, wish.waitMs - spentMs) })

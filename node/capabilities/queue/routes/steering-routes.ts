@@ -24,7 +24,7 @@ const REDRIVE = route('work', {
   id: 'redrive',
   isFenced: true,
   summary: 'Run dead, retrying or scheduled messages now',
-  description: 'Messages in another state stay as they are. It stops when the group is full.',
+  description: 'Messages in another state stay as they are.',
   answer: redriveAnswerSchema,
   problems: [...PROBLEMS, 'not_held', 'group_not_found', 'event_not_found'],
 })
@@ -59,7 +59,8 @@ export function steeringRoutes(api: QueueApi): Hono<Env> {
         retrying: () => steering(c).retryNow(group, positions),
         scheduled: () => steering(c).runNow(group, positions),
       }
-      return c.json({ status: 'ok', redriven: await run[asked.state]() })
+      const { count, stoppedEarly } = await run[asked.state]()
+      return c.json({ status: 'ok', redriven: count, ...(stoppedEarly && { stopped_early: true }) })
     })
     .post(
       '/queue/discard',

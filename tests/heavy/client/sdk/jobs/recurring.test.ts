@@ -162,7 +162,7 @@ test.for([
 ] as const)('it reports %s, and catches up afterwards', async ([code, warning]) => {
   const { start, walkTo, runs, network, warnings, until } = await open()
   const { through } = network
-  network.through = async () => problem(code)
+  network.through = async () => problem({ code })
   await start('*/2 * * * *')
   await walkTo(5)
 

@@ -127,6 +127,24 @@ test('a long list goes in parts, and a refusal says how far it came', async () =
   expect(await orders.discard({ positions })).toEqual({ count: 2 })
 })
 
+test('a redrive that stops early says so, and sends no later positions', async () => {
+  const { orders, network } = await openJobs()
+  await orders.setUp()
+  let requests = 0
+  network.through = async (_, pass) => {
+    requests += 1
+    return {
+      ...(await pass()),
+      status: 200,
+      text: '{"status":"ok","redriven":7,"stopped_early":true}',
+    }
+  }
+  const positions = Array.from({ length: 1_500 }, (_, at) => at + 1)
+
+  expect(await orders.redrive({ positions })).toEqual({ count: 7, stoppedEarly: true })
+  expect(requests).toBe(1)
+})
+
 test('a discard and a replay whose responses are lost succeed, and act once', async () => {
   const { orders, publish, network, world, work, reaches } = await openJobs()
   await orders.setUp()
