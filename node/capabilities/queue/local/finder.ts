@@ -8,6 +8,7 @@ import {
   laterPlace,
   SCHEDULE_START,
 } from '../../../machine/formats/schedule-keys.ts'
+import type { FewAtATime } from '../../../util/few-at-a-time.ts'
 import { type EventReader, type RenderEvent, receivedAtMsOf } from '../../events/index.ts'
 import type { GroupRecord } from '../replicated/bundle.ts'
 import { keyingOf } from '../replicated/keys.ts'
@@ -21,12 +22,13 @@ const PAGE_MATCHES_MAX = 2_000
 const PAGE_SCAN_MAX = 20_000
 const READ_AHEAD_MATCHES_MIN = 200
 const START: Point = { frontier: 0, cursor: SCHEDULE_START }
-const NO_TEXT = new Uint8Array(0)
 
 export type OnFound = (...found: Parameters<RenderEvent>) => void
 
 export interface FinderOptions {
   readonly events: DueSource & Pick<EventReader, 'page'>
+  /** Shared by all groups, because each read holds some events in memory. */
+  readonly reads: FewAtATime
   readonly onFound: OnFound
   /** A position up to which all events of the topic after this one are deferred. */
   readonly skipDeferred: (topic: string, after: number) => Promise<number>
@@ -143,7 +145,7 @@ export class Finder {
     this.#mayHaveMore = false
     this.#isInBacklog = false
     try {
-      await this.#readAndMerge(point)
+      await this.#options.reads.run(() => this.#readAndMerge(point))
     } catch (error) {
       this.noteNewEvents()
       throw error
@@ -196,13 +198,13 @@ export class Finder {
     const keying = keyingOf(this.#record)
     const plain: Plain[] = []
     const render: RenderEvent = (event, position) => {
-      if (event.isDeferred) return NO_TEXT
+      if (event.isDeferred) return paddingOf(event.size)
       onFound(event, position)
       plain.push({
         match: matchOf(event, position, keying),
         receivedAtMs: receivedAtMsOf(event.bytes),
       })
-      return NO_TEXT
+      return paddingOf(event.size)
     }
     const page = await events.page({
       topic,
@@ -212,6 +214,8 @@ export class Finder {
       limit: PAGE_MATCHES_MAX,
       scanMax: PAGE_SCAN_MAX,
     })
+    // The event that has made the page too large is left to the next one.
+    if (plain.length > 0 && plain.at(-1)!.match[0] > page.reached) plain.pop()
     const areAllDeferred = plain.length === 0 && page.events.length === PAGE_MATCHES_MAX
     const reached = areAllDeferred ? await skipDeferred(topic, page.reached) : page.reached
     return { plain, reached, isAll: page.next === null }

@@ -3,6 +3,7 @@
 
 import { type Memory, RequestMemory } from '../../../front/admission/memory.ts'
 import type { Backend } from '../../../front/api.ts'
+import { FewAtATime } from '../../../util/few-at-a-time.ts'
 import { messageJson, PAGE_BYTES_MAX, type RenderEvent } from '../../events/index.ts'
 import { positionOf } from '../replicated/bundle.ts'
 import type { Group } from '../replicated/group.ts'
@@ -23,7 +24,8 @@ const READ_AHEAD = { events: 1_000, deliveries: 250, scanMax: 5_000 }
 /** A response grows beyond this size only while the node uses less than this share of its memory for requests. */
 const SMALL_RESPONSE_BYTES = 1024 * 1024
 const LARGE_RESPONSES_SHARE = 1 / 2
-const NO_TEXT = new Uint8Array(0)
+/** Of all groups together, because each read holds some events before it can count them. */
+const READS_AT_ONCE = 8
 
 function textOf(head: Uint8Array, [, count, isSuspect, replay]: Delivery): string | null {
   if (head.length === 0) return null
@@ -37,6 +39,8 @@ export class Messages {
   readonly #events: Backend['events']
   readonly #memory: Memory
   readonly #heads = new Map<number, Uint8Array>()
+  readonly #reads = new FewAtATime(READS_AT_ONCE)
+  #isReadingAhead = false
   #bytes = 0
   #cutsVersion = 0
   readonly #deliveriesUntilReadAhead = new WeakMap<Group, number>()
@@ -127,8 +131,8 @@ export class Messages {
     held: RequestMemory,
   ): Promise<Map<number, Uint8Array>> {
     const ascending = positions.toSorted((one, other) => one - other)
-    const found = await this.#events.at(ascending, messageJson, (bytes) =>
-      this.#admits(bytes, held),
+    const found = await this.#reads.run(() =>
+      this.#events.at(ascending, messageJson, (bytes) => this.#admits(bytes, held)),
     )
     const heads = new Map(found.map((head, place) => [ascending[place]!, head]))
     if (heads.size === 0 || heads.has(positions[0]!)) return heads
@@ -151,7 +155,7 @@ export class Messages {
   #readAheadOnMiss(group: Group, deliveries: readonly Delivery[]): void {
     const left = (this.#deliveriesUntilReadAhead.get(group) ?? 0) - deliveries.length
     const missed = deliveries.findLast(([at, count]) => count === 1 && !this.#heads.has(at))
-    const reads = left <= 0 && missed !== undefined
+    const reads = left <= 0 && missed !== undefined && !this.#isReadingAhead
     this.#deliveriesUntilReadAhead.set(group, reads ? READ_AHEAD.deliveries : left)
     if (!reads) return
     const { cuts, generation } = this.#events
@@ -160,11 +164,15 @@ export class Messages {
       const isCurrent = version === cuts.version && generation === this.#events.generation
       const waits = group.messages.get(position)?.state === 'waiting' || group.parked.has(position)
       if (isCurrent && waits) this.keep(event, position)
-      return event.size > KEPT_EVENT_BYTES_MAX ? paddingOf(event.size) : NO_TEXT
+      return paddingOf(event.size > KEPT_EVENT_BYTES_MAX ? event.size : 0)
     }
     const { events: limit, scanMax } = READ_AHEAD
     const query = { topic: group.record.topic, order: 'asc', limit, scanMax, render } as const
+    const end = (): void => {
+      this.#isReadingAhead = false
+    }
+    this.#isReadingAhead = true
     // A take reads what is missing, and reports a fault of the store.
-    this.#events.page({ ...query, after: missed[0] }).catch(() => {})
+    this.#events.page({ ...query, after: missed[0] }).then(end, end)
   }
 }

@@ -7,6 +7,7 @@ import type { Guard } from '../../../front/http/env.ts'
 import { RecordsService, type ServiceNode } from '../../../front/http/records-service.ts'
 import { waitForEarlierWrites } from '../../../front/http/wait.ts'
 import type { AddressedOp } from '../../../machine/records/contract.ts'
+import { FewAtATime } from '../../../util/few-at-a-time.ts'
 import { parseTopicPattern, type TopicPattern } from '../../../util/topic-pattern.ts'
 import type { Admission, EncodedEvents, EntryOutcome } from '../../events/index.ts'
 import type { Group } from '../replicated/group.ts'
@@ -77,6 +78,8 @@ interface ActiveGroup {
   readonly pattern: TopicPattern
 }
 
+/** As many as libuv has threads, so more would not be faster. */
+const FINDING_AT_ONCE = 4
 const TOPICS_REMEMBERED_MAX = 10_000
 /** Behind so many waiting messages, the text of an event would leave the memory before its turn. */
 const KEPT_BEHIND_MAX = 4_000
@@ -89,6 +92,7 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
   readonly #aged: AgedDeliveries
   readonly #activeGroups = new Map<number, ActiveGroup>()
   readonly #workersByTopic = new Map<string, readonly WaitingWorkers[]>()
+  readonly #reads = new FewAtATime(FINDING_AT_ONCE)
   #nextLoadMs = Number.NEGATIVE_INFINITY
 
   constructor(node: QueueNode) {
@@ -269,6 +273,7 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
     const { backend, onFound, monotonicMs, onFault, after } = this.node
     const finder = new Finder(record, {
       events: backend.events,
+      reads: this.#reads,
       onFound: (event, position) => {
         const waiting = machine.groupAt(number)?.count('waiting') ?? 0
         if (waiting < KEPT_BEHIND_MAX) onFound(event, position)

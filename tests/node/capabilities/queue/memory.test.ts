@@ -22,6 +22,15 @@ test('a response takes at most half of the memory, and the other jobs follow in 
   expect(await jobs.work()).toEqual([...'defgh'])
 })
 
+test('a backlog of large jobs is found in several reads, and each job once', async () => {
+  const jobs = await startJobs()
+  const ids = [...'abcdefghijklmnopqrst']
+  for (const id of ids) await jobs.publish({ [id]: { payload: { text: 'x'.repeat(900_000) } } })
+
+  expect(await jobs.work()).toEqual(ids)
+  expect(await jobs.figures()).toMatchObject({ done: 20, waiting: 0 })
+})
+
 test('a page of dead jobs ends there too, and says where to go on', async () => {
   const jobs = await withLargeJobs()
   for (const _ of IDS) await jobs.fail({ mode: 'dead' })

@@ -10,6 +10,7 @@ import {
   type Taken,
 } from '../../../../../node/capabilities/queue/replicated/ops.ts'
 import type { AddressedOp } from '../../../../../node/machine/records/contract.ts'
+import { FewAtATime } from '../../../../../node/util/few-at-a-time.ts'
 import { QueueTrial } from '../replicated/queue-trial.ts'
 
 const NEVER = new Promise<void>(() => {})
@@ -41,7 +42,11 @@ class Bench {
     }
     this.workers = new WaitingWorkers({
       number: this.queue.number,
-      finder: new Finder(this.queue.group.record, { events: { page, dueToMs: 0 }, onFound() {} }),
+      finder: new Finder(this.queue.group.record, {
+        events: { page, dueToMs: 0 },
+        reads: new FewAtATime(1),
+        onFound() {},
+      }),
       machine: this.queue.machine,
       request: (ops) => this.send(ops),
       catchUp: async () => {},
