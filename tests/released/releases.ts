@@ -55,7 +55,10 @@ export function checkOut(release: string, directory: string): void {
   execFileSync('tar', ['-xf', archive, '-C', directory])
 }
 
-/** The code of the release in a new folder of this directory, with our dependencies. Run its commands with SEKALI_SETUP. */
+/**
+ * The code of the release in a new folder of this directory, with our dependencies. Run its commands with SEKALI_SETUP.
+ * What only a release needs, such as sonic-boom, is among our devDependencies.
+ */
 export function codeOf(release: string, directory: string): string {
   const code = mkdtempSync(path.join(directory, 'release-'))
   checkOut(release, code)
