@@ -139,6 +139,7 @@ describe('what was sent comes back unchanged', () => {
 
     expect(storedEventSchema.parse(body)).toEqual({
       position: 1,
+      key_from: 'content',
       topic: 't',
       event_id: '1',
       timestamp: '2026-01-01T00:00:00.000Z',
