@@ -23,6 +23,8 @@ import { lockDirectory } from './leveldb/directory-lock.ts'
 
 const HANDOVER_MS_MAX = 1_500
 const DRAIN_MS_MAX = 2_500
+/** A node that has heard no voter by then is alone, and must serve its operator. */
+const VOTERS_WAIT_MS_MAX = 3_000
 
 export interface RunningNode {
   readonly port: number
@@ -106,6 +108,9 @@ async function startParts(assembly: Assembly, probe: StartingProbe) {
   // A rescue takes no events, and this check could meet its damage.
   if (config.shard !== null && !replica.rebuilding && !config.isRescue)
     await refuseMovedTopics(machine, config.shard)
+  // Its file may have a token that the voters have removed.
+  if (config.clients !== null && !config.isRescue)
+    await waitUntil(() => front.isInformed(), VOTERS_WAIT_MS_MAX, around.monotonicMs)
   await probe.close()
   const port = await front.listen()
   if (config.isRescue) around.log.warn('RESCUE=on: this node only reads, from a copy of its files')
@@ -128,10 +133,7 @@ export async function finish(
   front: Front,
   monotonicMs: () => number,
 ): Promise<void> {
-  const until = async (holds: () => boolean, msMax: number): Promise<void> => {
-    const deadlineMs = monotonicMs() + msMax
-    while (!holds() && monotonicMs() < deadlineMs) await sleep(5)
-  }
+  const until = (holds: () => boolean, msMax: number) => waitUntil(holds, msMax, monotonicMs)
   backend.stopTaking()
   // Before the handover: if all nodes stop together, there may be no leader after it.
   await backend.quickDuplicates?.report()
@@ -142,4 +144,9 @@ export async function finish(
   await replica.checkpoint()
   const checkpointIsInLog = () => replica.idle
   await until(checkpointIsInLog, DRAIN_MS_MAX)
+}
+
+async function waitUntil(holds: () => boolean, msMax: number, monotonicMs: () => number) {
+  const deadlineMs = monotonicMs() + msMax
+  while (!holds() && monotonicMs() < deadlineMs) await sleep(5)
 }

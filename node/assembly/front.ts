@@ -45,6 +45,8 @@ interface Behind extends Pick<Node, 'view' | 'meters'> {
 
 export interface Front {
   readonly memory: Pick<Memory, 'bytes'>
+  /** It has heard enough of the voters to refuse what they refuse. */
+  isInformed(): boolean
   /** Returns the port for clients. */
   listen(): Promise<number>
   /** From now on each response ends its connection, so that clients with keep-alive move on. */
@@ -105,6 +107,7 @@ export function openFront(config: Config, around: Around, behind: Behind): Front
   const opsApi = { ...api, descriptors: undefined }
   const opsServer = createApiServer(opsApi, httpApi.ops, OPS_CONNECTIONS_MAX)
   return {
+    isInformed: () => voterFiles.isInformed(),
     listen: async () => {
       const { ops, hooksAddress } = config
       if (ops !== null) await opsServer.listen(ops.host, ops.port)
@@ -148,6 +151,7 @@ function openAccess(config: Config, around: Around, { backend, view }: Behind, f
     voters: () => backend.voters(),
   })
   view.gossip.attach('files', voterFiles)
+  backend.readyOnlyIf(() => access.canJudge)
   return { access, hooks, voterFiles }
 }
 

@@ -105,6 +105,7 @@ export class Backend implements Api {
   readonly #requests: RequestQueue
   readonly #scattered: ScatteredDuplicates
   readonly #readiness: Readiness
+  #canJudgeClients = (): boolean => true
   readonly #clock: ClusterClock
   readonly #history: HistoryMachine
   readonly #preferredLeader: PreferredLeader
@@ -546,7 +547,13 @@ export class Backend implements Api {
 
   unready(): readonly UnreadyReason[] {
     const reasons = this.#readiness.reasons(this.standing().appliedIndex)
-    return reasons.length > 0 || this.formats.isServed ? reasons : ['behind']
+    const isFit = this.formats.isServed && this.#canJudgeClients()
+    return reasons.length > 0 || isFit ? reasons : ['behind']
+  }
+
+  /** The front, which is opened later, knows whether it can tell who may do what. */
+  readyOnlyIf(canJudgeClients: () => boolean): void {
+    this.#canJudgeClients = canJudgeClients
   }
 
   get awaitsFounding(): boolean {

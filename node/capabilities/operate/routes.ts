@@ -33,7 +33,7 @@ const WHY: Readonly<Record<UnreadyReason, string>> = {
   no_leader: 'this node has not heard a leader yet, or for longer than the grace time',
   rebuilding: 'the state is being rebuilt',
   behind:
-    'this node has not caught up: it has just started, may not vote yet, or has a slow or full disk',
+    'this node has not caught up: it has just started, may not vote yet, lacks the clients of the voters, or has a slow or full disk',
   stopping: 'this node is stopping',
 }
 

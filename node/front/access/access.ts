@@ -29,9 +29,12 @@ export interface Clocks {
   readonly monotonicMs: () => number
 }
 
-/** The lists of the other voters, as far as they have one, and how many of all voters are a majority. */
+/** The lists of the other voters, as far as they have one. */
 export interface VoterLists {
   readonly lists: readonly ClientList[]
+  /** How many further voters have a list that differs from this node's, and that it lacks. */
+  readonly unknown: number
+  /** How many of these voters must refuse something, so that this node refuses it. */
   readonly majority: number
 }
 
@@ -42,6 +45,8 @@ const recordOf = (name: string, patterns: string[], sources: string[], may: Role
 
 const EVERYBODY = recordOf('everybody', ['**'], [EVERY_SOURCE], [...ROLES])
 const NOBODY = recordOf('nobody', [], [], [])
+const CANNOT_JUDGE =
+  'the voters have another CLIENTS_FILE than this node, and it has not received their clients: ask another node'
 
 export class Access {
   readonly nobody: Caller
@@ -52,9 +57,10 @@ export class Access {
   /** The client of each request while this node has no list. */
   readonly #anybody: Client
   #list: ClientList | null = null
-  #voters: VoterLists = { lists: [], majority: 1 }
+  #voters: VoterLists = { lists: [], unknown: 0, majority: 1 }
   /** Those of the voters' lists that differ from this node's. Empty unless they are a majority. */
   #opposing: readonly ClientList[] = []
+  #canJudge = true
 
   constructor(clocks: Clocks, shard: Shard | null = null) {
     this.#clocks = clocks
@@ -78,6 +84,11 @@ export class Access {
     return this.#list !== null
   }
 
+  /** False while a majority might refuse what this node would grant. */
+  get canJudge(): boolean {
+    return this.#canJudge
+  }
+
   /** A new object after each replace(). */
   get list(): ClientList | null {
     return this.#list
@@ -94,11 +105,13 @@ export class Access {
     const differing = voters.lists.filter(({ digest }) => digest !== this.#list?.digest)
     this.#voters = voters
     this.#opposing = differing.length >= voters.majority ? differing : []
+    this.#canJudge = voters.unknown === 0 || differing.length + voters.unknown < voters.majority
   }
 
   identify(credentials: Credentials): Caller {
     let shown: Shown | undefined
     const find = (): Rights | SekaliError => {
+      if (!this.#canJudge) return new SekaliError('behind', CANNOT_JUDGE)
       if (this.#list === null && this.#opposing.length === 0) return this.#anybody
       shown ??= shownBy(credentials)
       const wallMs = this.#clocks.wallMs()

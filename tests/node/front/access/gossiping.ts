@@ -47,7 +47,7 @@ export function gossiping(files: Record<string, File>, voters = Object.keys(file
 
 class World {
   readonly down = new Set<string>()
-  loses: (from: string) => boolean = () => false
+  loses: (from: string, to: string) => boolean = () => false
   readonly #voters: readonly string[]
   readonly #nodes = new Map<string, Member>()
   #nowMs = 0
@@ -103,7 +103,8 @@ class World {
   }
 
   taking(token: string | null): string[] {
-    return [...this.#nodes.keys()].filter((id) => this.callerAt(id, token) !== null)
+    const judging = [...this.#nodes.keys()].filter((id) => this.node(id).access.canJudge)
+    return judging.filter((id) => this.callerAt(id, token) !== null)
   }
 
   differing(variable: 'CLIENTS_FILE' | 'HOOKS_FILE' = 'CLIENTS_FILE'): string[] {
@@ -112,9 +113,8 @@ class World {
 
   #tell(from: string, report: Uint8Array): void {
     if (report.length > REPORT_BYTES_MAX) fail(`a report has ${report.length} bytes`)
-    if (this.loses(from)) return
     for (const [id, { gossip }] of this.#nodes)
-      if (id !== from && !this.down.has(id)) gossip.hear(from, report)
+      if (id !== from && !this.down.has(id) && !this.loses(from, id)) gossip.hear(from, report)
   }
 }
 

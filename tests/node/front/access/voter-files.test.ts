@@ -16,6 +16,7 @@ import { clientOf, gossiping } from './gossiping.ts'
 const ADMIN = clientOf('admin')
 const LEAKED = clientOf('leaked')
 const ALL = ['n1', 'n2', 'n3']
+const CANNOT_JUDGE = expect.objectContaining({ code: 'behind', retryable: true })
 
 describe('a token that most voters have removed', () => {
   function withStale() {
@@ -105,7 +106,47 @@ describe('a token that most voters have removed', () => {
     expect(world.taking('leaked')).toEqual(['n3'])
     world.pass(40_000)
 
+    expect(world.node('n3').access.canJudge).toBe(false)
+    expect(() => world.callerAt('n3', 'leaked')).toThrow(CANNOT_JUDGE)
+    world.loses = () => false
+    world.pass(5_000)
     expect(world.taking('leaked')).toEqual([])
+  })
+
+  test.each(['n1', 'n2'])('ends, and no other, although %s does not hear that node', (deaf) => {
+    const world = gossiping({ n1: [ADMIN, LEAKED], n2: [ADMIN, LEAKED], n3: [ADMIN, LEAKED] })
+    world.loses = (from, to) => from === 'n3' && to === deaf
+    for (const id of ['n1', 'n2']) world.write(id, [ADMIN])
+
+    world.pass(5_000)
+    expect(world.taking('leaked')).toEqual([])
+    world.pass(120_000, () => expect(world.taking('admin')).toEqual(ALL))
+  })
+
+  test('does not work between a restart of that node and the arrival of their lists', () => {
+    const world = withStale()
+    world.restart('n3', [ADMIN, LEAKED])
+    const { files } = world.node('n3')
+    expect(files.isInformed()).toBe(false)
+
+    world.loses = (from) => from === 'n3'
+    world.pass(1_000)
+    expect(files.isInformed()).toBe(false)
+    expect(() => world.callerAt('n3', 'leaked')).toThrow(CANNOT_JUDGE)
+    world.loses = () => false
+    world.pass(1_000)
+
+    expect([files.isInformed(), world.taking('leaked')]).toEqual([true, []])
+  })
+
+  test('does not come back if that node restarts while one of them is down', () => {
+    const world = withStale()
+    world.down.add('n1')
+
+    world.restart('n3', [ADMIN, LEAKED])
+    world.pass(2_000)
+
+    expect([world.taking('leaked'), world.taking('admin')]).toEqual([[], ALL])
   })
 })
 
@@ -252,7 +293,7 @@ test('a list arrives although reports are lost', () => {
   const some = Array.from({ length: 300 }, (_, n) => clientOf(`c${n}`))
   const world = gossiping({ n1: null, n2: null, n3: null })
   let count = 0
-  world.loses = (from) => from === 'n1' && ++count % 5 === 0
+  world.loses = (from, to) => from === 'n1' && to === 'n3' && ++count % 5 === 0
 
   for (const id of ['n1', 'n2']) world.restart(id, some)
   world.pass(10_000)
