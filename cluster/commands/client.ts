@@ -5,6 +5,9 @@
 // because the file has only its SHA-256 hash. The file is written only if a node would accept all
 // of it.
 
+import { hash } from 'node:crypto'
+import { existsSync, readFileSync } from 'node:fs'
+import { dirname, resolve } from 'node:path'
 import {
   type ClientsFile,
   ClientsFileError,
@@ -20,6 +23,7 @@ import {
   type ValuesOf,
   wholeNumber,
 } from './common/args.ts'
+import { replaceFile } from './common/durable.ts'
 import { SettingsFile, type SettingsFormat } from './common/settings-file.ts'
 import { print, say } from './common/terminal.ts'
 import { drawToken, type Token } from './common/tokens.ts'
@@ -118,16 +122,35 @@ function givenIn(values: Values): string[] {
 function rotate(file: SettingsFile<Client>, values: Values): number {
   const endsAt = inDays(values.days ?? ROTATION_DAYS)
   const { token, entry } = drawToken()
+  let before: readonly Token[] = []
   let old: readonly Token[] = []
   file.change((clients) => {
     const place = placeOf(clients, values.name)
     const client = clients[place]!
-    old = endingBy(endsAt, client.tokens ?? [])
+    before = client.tokens ?? []
+    old = endingBy(endsAt, before)
     return clients.with(place, { ...client, tokens: [...old, entry] })
   })
   show(token)
   if (old.length > 0) say(`Its other tokens end at ${endsAt} or earlier.`)
+  renewTokenFile(resolve(dirname(file.path), `${values.name}.token`), before, token)
   return 0
+}
+
+/** `sekali init` keeps a client's token beside the clients file, where backups and Prometheus read it. */
+function renewTokenFile(path: string, before: readonly Token[], token: string): void {
+  if (!existsSync(path)) return
+  try {
+    const kept = hash('sha256', readFileSync(path, 'utf8').trim())
+    if (!before.some(({ sha256 }) => sha256 === kept)) return
+    replaceFile(path, `${token}\n`)
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException
+    throw new CommandError(`${path} cannot be changed (${code}): put the new token there yourself`)
+  }
+  say(
+    `Changed ${path}. Install the clients file on all nodes, and then update copies of this token.`,
+  )
 }
 
 function endingBy(endsAt: string, tokens: readonly Token[]): Token[] {

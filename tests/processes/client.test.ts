@@ -36,7 +36,14 @@ test('a client is added, gets another token, and is removed', async () => {
     limits: { events_per_second: 50 },
   })
 
+  expect(first.stderr).toContain(`Created the new file ${file}`)
+
+  const kept = join(directory, 'billing.token')
+  await writeFile(kept, first.stdout)
   const second = await run('rotate', 'billing', '--days', '1')
+  expect(second.stderr).toContain(`Changed ${file}`)
+  expect(await readFile(kept, 'utf8')).toBe(second.stdout)
+  await rm(kept)
   const [rotated] = await clients()
   expect(rotated!.tokens).toEqual([
     { ...added!.tokens[0], until: expect.any(String) },

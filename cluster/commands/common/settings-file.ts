@@ -1,10 +1,11 @@
 // Edits a settings file that running nodes watch, such as CLIENTS_FILE: a JSON object with one list.
 
 import { existsSync, readFileSync, realpathSync } from 'node:fs'
-import { basename, dirname } from 'node:path'
+import { basename, dirname, resolve } from 'node:path'
 import { CommandError } from './args.ts'
 import { replaceFile } from './durable.ts'
 import { FileLock, LEASE_MS, LockedError } from './file-lock.ts'
+import { say } from './terminal.ts'
 
 export interface SettingsFormat<Item> {
   /** The name of the list in the file. */
@@ -39,11 +40,13 @@ export class SettingsFile<Item> {
 
   change(changed: (items: readonly Item[]) => readonly Item[], { mayBeNew = false } = {}): void {
     const { key, newMode } = this.#format
+    const isNew = !existsSync(this.path)
     replaceUnderLock(this.path, newMode, () => {
       const text = `${JSON.stringify({ [key]: changed(this.read({ mayBeNew })) }, null, 2)}\n`
       this.#parse(text)
       return text
     })
+    say(`${isNew ? 'Created the new file' : 'Changed'} ${resolve(this.path)}`)
   }
 
   #parse(text: string): readonly Item[] {
