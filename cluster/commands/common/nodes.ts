@@ -27,6 +27,18 @@ export function shardsOf(given: string | undefined): readonly (readonly string[]
   if (given !== undefined) return lists('--nodes', given)
   const { SEKALI_NODES } = process.env
   if (SEKALI_NODES) return lists('SEKALI_NODES', SEKALI_NODES)
+  return localShards()
+}
+
+/** Whoever names other nodes than those of `start` is not helped by starting those. */
+export function isItRunning(urls: readonly string[]): string {
+  const local = localShards().flat()
+  return urls.every((url) => local.includes(url))
+    ? IS_IT_RUNNING
+    : 'Do the nodes run, and can this machine reach them?'
+}
+
+function localShards(): readonly (readonly string[])[] {
   const running = clusterOn(DATA_DEFAULT)
   return running?.shards ?? [running?.urls ?? URLS_DEFAULT]
 }
@@ -87,7 +99,7 @@ export class Complaints {
     }
     this.#told.add(url)
     if (!wasSilent && this.#isSilent()) {
-      this.#tell(`No node answers; trying again until one does. ${IS_IT_RUNNING}`)
+      this.#tell(`No node answers; trying again until one does. ${isItRunning(this.#urls)}`)
       if (isTimeout(cause)) this.#quietToMs = this.#nowMs() + TIMEOUTS_APART_MS_MIN
     }
   }

@@ -15,7 +15,7 @@ import { failureText } from '../../../client/sdk/platform/transport.ts'
 import type { SekaliOptions } from '../../../client/sekali.ts'
 import { CommandError, UsageError, wholeNumber } from './args.ts'
 import { detailOf, NodeClient } from './node-client.ts'
-import { addressOf, Complaints, IS_IT_RUNNING, shardsOf } from './nodes.ts'
+import { addressOf, Complaints, isItRunning, shardsOf } from './nodes.ts'
 import { say } from './terminal.ts'
 
 const ANSWER_MS_MAX = 5_000
@@ -160,7 +160,9 @@ async function reportsOf(lists: readonly (readonly string[])[], waitMs: number):
     }
     if (performance.now() >= untilMs) {
       const reasons = failures.map(({ url, reason }) => `${url}: ${reason}`)
-      throw new CommandError(`no node answers (${reasons.join('; ')}). ${IS_IT_RUNNING}`)
+      throw new CommandError(
+        `no node answers (${reasons.join('; ')}). ${isItRunning(lists.flat())}`,
+      )
     }
     for (const failure of failures) complaints.retrying(failure)
     await sleep(RETRY_MS)

@@ -102,3 +102,13 @@ test('nodes that refuse are not said to be down until they are', () => {
   complaints.retrying({ url: A, reason: 'connection refused' })
   expect(told.slice(1)).toEqual([expect.stringMatching(/^No node answers/)])
 })
+
+test('a command that was given its nodes does not advise starting a local cluster', () => {
+  const told: string[] = []
+  const url = 'https://db1.example.com:8001'
+  const complaints = new Complaints([url], (text) => told.push(text))
+
+  for (const reason of ['refused', 'refused again']) complaints.retrying({ url, reason })
+
+  expect(told.at(-1)).toMatch(/^No node answers.* can this machine reach them\?$/)
+})
