@@ -1,5 +1,5 @@
-# Three containers with https, and clients that need tokens. It needs the folder `production`, readable for the
-# user 1000, who runs the nodes. docs/operations/deployment.md, "With Docker", makes this folder and founds the cluster:
+# Three containers with https, and clients that need tokens. Each node gets its own folder in `production/docker`, readable
+# for the user 1000, who runs it. docs/operations/deployment.md, "With Docker", makes these folders and founds the cluster:
 #
 #   docker compose -f docker-compose.yml -f docker-compose.production.yml up --build
 
@@ -13,20 +13,20 @@ services:
     environment:
       <<: *environment
       ADVERTISE_URL: https://localhost:${PORT_PREFIX:-800}1
-      TLS_CERT_FILE: /production/n1/node.pem
-      TLS_KEY_FILE: /production/n1/node.key
-    volumes: ['./production:/production:ro']
+      TLS_CERT_FILE: /production/node.pem
+      TLS_KEY_FILE: /production/node.key
+    volumes: ['./production/docker/n1:/production:ro']
   n2:
     environment:
       <<: *environment
       ADVERTISE_URL: https://localhost:${PORT_PREFIX:-800}2
-      TLS_CERT_FILE: /production/n2/node.pem
-      TLS_KEY_FILE: /production/n2/node.key
-    volumes: ['./production:/production:ro']
+      TLS_CERT_FILE: /production/node.pem
+      TLS_KEY_FILE: /production/node.key
+    volumes: ['./production/docker/n2:/production:ro']
   n3:
     environment:
       <<: *environment
       ADVERTISE_URL: https://localhost:${PORT_PREFIX:-800}3
-      TLS_CERT_FILE: /production/n3/node.pem
-      TLS_KEY_FILE: /production/n3/node.key
-    volumes: ['./production:/production:ro']
+      TLS_CERT_FILE: /production/node.pem
+      TLS_KEY_FILE: /production/node.key
+    volumes: ['./production/docker/n3:/production:ro']

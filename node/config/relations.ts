@@ -89,11 +89,13 @@ export function brokenRelations(config: Config): string[] {
   return [...broken, ...brokenAccess(config), ...brokenLogsBody(config), ...brokenHooksPort(config)]
 }
 
-function brokenAccess({ host, clients, isOpenAccess }: Config): string[] {
-  if (isLoopback(host) || clients !== null || isOpenAccess) return []
-  return [
-    `HOST=${host} can be reached from other machines, so set CLIENTS_FILE to a file of clients, which \`sekali client add\` writes. Or set OPEN_ACCESS=on, and everybody who reaches the port can read, publish and erase everything`,
-  ]
+function brokenAccess({ host, ops, clients, isOpenAccess }: Config): string[] {
+  if (clients !== null || isOpenAccess) return []
+  const remedy =
+    'can be reached from other machines, so set CLIENTS_FILE to a file of clients, which `sekali client add` writes. Or set OPEN_ACCESS=on, and everybody who reaches the port can'
+  if (!isLoopback(host)) return [`HOST=${host} ${remedy} read, publish and erase everything`]
+  if (ops === null || isLoopback(ops.host)) return []
+  return [`OPS_HOST=${ops.host} ${remedy} read the metrics, with the names of topics and groups`]
 }
 
 /** The default shrinks with the memory instead. */

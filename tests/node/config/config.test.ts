@@ -355,7 +355,9 @@ describe('listening to peers on other machines', () => {
 test('OPS_PORT is off unless it is set, and then on loopback', () => {
   expect(config().ops).toBe(null)
   expect(config({ OPS_PORT: '9000' }).ops).toEqual({ host: '127.0.0.1', port: 9_000 })
-  expect(config({ OPS_PORT: '9000', OPS_HOST: '0.0.0.0' }).ops?.host).toBe('0.0.0.0')
+  const everywhere = { OPS_PORT: '9000', OPS_HOST: '0.0.0.0' }
+  expect(faults(everywhere)).toEqual([expect.stringMatching(/OPS_HOST.*CLIENTS_FILE.*OPEN_ACCESS/)])
+  expect(config({ ...everywhere, OPEN_ACCESS: 'on' }).ops?.host).toBe('0.0.0.0')
   expect(faults({ OPS_PORT: '8001' })).toEqual([expect.stringContaining('OPS_PORT')])
 })
 
