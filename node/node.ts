@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Assembly, Surroundings } from './assembly/assembly.ts'
 import { type Background, openBackground } from './assembly/background.ts'
-import { remindOfFounding } from './assembly/founding-reminder.ts'
+import { remindOfFounding, remindOfSkippedRestore } from './assembly/founding-reminder.ts'
 import { type Front, openFront } from './assembly/front.ts'
 import { Links } from './assembly/links.ts'
 import { type Member, openMember } from './assembly/member.ts'
@@ -119,6 +119,8 @@ async function startParts(assembly: Assembly, probe: StartingProbe) {
     background.start()
   }
   defer(remindOfFounding(member.backend, around.log))
+  if (config.restore.from !== null && !config.isRescue)
+    defer(remindOfSkippedRestore(backend, around.log))
   // Nothing can end process 1 of a container from inside while its main thread hangs.
   if (process.pid !== 1) {
     const isInBackground = () => replica.glance().role === 'follower' && backend.pending === 0
