@@ -62,6 +62,10 @@ export const COMMANDS = /** @type {const} */ ({
       names: ['NAME,…', "with --hosts: more names for all certificates, such as a balancer's"],
       add: ['HOST,…', 'write a folder for a further machine'],
       remove: ['ID,…', 'take a machine such as n3 out of all lists; with --add, replace it'],
+      restore: [
+        'BACKUP',
+        'print the commands that restore this folder of backups, on --hosts if given',
+      ],
       renew: 'issue new certificates for all machines, valid for a year',
     },
     notes:

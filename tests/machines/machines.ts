@@ -1,5 +1,5 @@
 // Machines for following the manual literally: a folder and a loopback address stand for each, with the package
-// installed. The programs in bin/ stand for ssh, scp and systemctl, and those that need root do nothing.
+// installed. The programs in bin/ stand for ssh and systemctl, and those that need root do nothing.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -12,6 +12,7 @@ import { ROOT } from '../processes/docs/pages.ts'
 const STUBS = {
   npx: `shift; exec node '${ROOT}/cluster/sekali.mjs' "$@"`,
   id: 'echo 0',
+  journalctl: 'tail -n 20 "$DESTDIR/journal"',
   ...{ useradd: '', chgrp: '', chown: '' },
 }
 

@@ -2,7 +2,8 @@
 
 import { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
-import { readdirSync, readFileSync, statSync } from 'node:fs'
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:net'
 import { connect } from 'node:tls'
 import { expect, onTestFinished } from 'vitest'
 import { Sekali } from '../../client/sekali.ts'
@@ -63,7 +64,7 @@ test('a cluster goes from init through a renewal, a replaced machine and a total
   const printed = await machines.run(steps)
   expect(isShown(shown.at(-1)!.shown, printed), printed).toBe(true)
 
-  await machines.run(AS_OPERATOR + addShop)
+  await machines.run(addShop!)
   await expect.poll(() => publishAsShop(machines, 1, 'first')).toBe('accepted')
 
   const old = await servedCertificate(machines, 2)
@@ -78,12 +79,20 @@ test('a cluster goes from init through a renewal, a replaced machine and a total
   )
   expect(await publishAsShop(machines, 4, 'saved')).toBe('accepted')
 
+  const oldToken = machines.read('production/backup.token')
+  await machines.run(`${AS_OPERATOR}npx sekali client rotate backup --days 0`)
+  expect(machines.read('production/backup.token')).not.toBe(oldToken)
+  for (const n of [1, 2, 4]) await machines.run(`sh production/n${n}/install.sh root@${hostOf(n)}`)
+  for (const n of [1, 2, 4]) {
+    const stats = `. production/backup.env\ncurl -s --noproxy '*' --cacert production/ca.pem -H "Authorization: Bearer $SEKALI_TOKEN" ${machines.url(n)}/stats`
+    await expect.poll(() => machines.run(stats), { interval: 500 }).not.toContain('unauthenticated')
+  }
   expect(await machines.run(backUp!)).toContain('complete up to position 3')
   const lostAtMs = Date.now()
   expect(await publishAsShop(machines, 4, 'lost')).toBe('accepted')
   for (const n of [1, 2, 4]) machines.lose(n)
 
-  await machines.run(restore!.replace('in 1 2 3;', 'in 1 2 4;'))
+  await runWithSteps(restore!)
   for (const n of [1, 2, 4]) {
     const curl = `curl -s --noproxy '*' --cacert production/ca.pem -o /dev/null -w '%{http_code}'`
     await expect
@@ -96,6 +105,7 @@ test('a cluster goes from init through a renewal, a replaced machine and a total
   expect(await publishAsShop(machines, 4, 'saved')).toBe('duplicate')
   expect(await publishAsShop(machines, 4, 'lost')).toBe('accepted')
   expect(await machines.run(`${AS_OPERATOR}npx sekali compare`)).toContain('of 3 nodes')
+  expect(readFileSync(machines.pathOn(4, 'journal'), 'utf8')).not.toContain('was not restored')
 
   await machines.run(`sh production/n1/install.sh root@${hostOf(1)}`)
   expect(readFileSync(machines.pathOn(1, 'etc/sekali/settings'), 'utf8')).not.toContain('RESTORE')
@@ -125,4 +135,43 @@ test('install.sh gives a machine only its own files, and no others in their plac
   await machines.run('echo nonsense > production/clients.json')
   await expect(install('production/n1')).rejects.toThrow('is not JSON')
   expect(installed()).toEqual(before)
+})
+
+test('install.sh fails for a node that would not run, or does not', async ({
+  directory,
+  ports,
+}) => {
+  const machines = machinesIn(directory, ports.basePort)
+  await machines.run(commandsIn(machines.blocksOf('deployment')[0]!)[0]!.text)
+  const settings = machines.read('production/n1/settings')
+  const install = (line = '') => {
+    writeFileSync(`${directory}/production/n1/settings`, `${line}\n${settings}\n`)
+    return machines.run(`sh production/n1/install.sh root@${hostOf(1)}`)
+  }
+
+  for (const line of ['export LOG_LEVEL=info', 'LOG_LEVEL=info # usual', '# goes on \\'])
+    await expect(install(line)).rejects.toThrow('misread line 1 of settings')
+
+  const taken = createServer((socket) => socket.destroy()).listen(ports.basePort, hostOf(1))
+  onTestFinished(() => void taken.close())
+  await once(taken, 'listening')
+  await expect(install("LOG_LEVEL='info'")).rejects.toThrow(/EADDRINUSE.*does not listen/s)
+
+  writeFileSync(machines.pathOn(1, 'environment'), `PATH=${machines.pathOn(1, 'srv')}\n`)
+  await expect(install()).rejects.toThrow('the service would not find node')
+})
+
+test('a restore after a mistaken founding says that it has not happened', async ({
+  directory,
+  ports,
+}) => {
+  const machines = machinesIn(directory, ports.basePort)
+  const init = `npx sekali init production --hosts ${hostOf(1)}:${ports.basePort}`
+  await machines.run(`${await machines.run(init)}mkdir backup`)
+
+  await machines.run(await machines.run(machines.blocksOf('backup')[1]!))
+
+  await expect
+    .poll(() => readFileSync(machines.pathOn(1, 'journal'), 'utf8'))
+    .toMatch(/the backup was not restored.*empty DATA_DIR/)
 })

@@ -81,6 +81,8 @@ test('a removed token ends at the node that has missed the file, and `compare` n
   ])
 
   await cluster.restart('n3')
+  const firstStatus = vi.waitFor(() => statusOf(stale, 'leaked'), { ...MINUTE, interval: 5 })
+  expect(await firstStatus).toBeOneOf([401, 503])
   await cluster.waitForAll()
   await expect.poll(() => statusOf(stale, 'leaked'), MINUTE).toBe(401)
   expect(await statusOf(stale, 'admin')).toBe(200)

@@ -42,8 +42,8 @@ HOOKS_FILE=hooks.json
 /** `model`: the settings that it shares with the others. */
 export function newMachine(id: string, address: Address, model: string): Machine {
   // A machine may not own the address under which it is known, as behind NAT. Debian even resolves a
-  // machine's own name to a loopback address.
-  const everywhere = isIP(address.host) === 6 ? '::' : '0.0.0.0'
+  // machine's own name to a loopback address. A name may stand for either kind of address, and `::` takes both.
+  const everywhere = isIP(address.host) === 4 ? '0.0.0.0' : '::'
   const listensOn = isLoopback(address) ? address.host : everywhere
   const settings = withValues(model.replaceAll(FOR_ONE_START, ''), {
     ...{ NODE_ID: id, HOST: listensOn, PORT: String(address.port), PEER_HOST: listensOn },
@@ -70,6 +70,10 @@ export function asCluster(machines: readonly Machine[]): Machine[] {
   }
   if (new Set(machines.map(({ peerAddress }) => isLoopback(peerAddress))).size > 1) {
     throw new CommandError('other machines cannot reach one that has a loopback address')
+  }
+  const families = new Set(machines.map(({ peerAddress }) => isIP(peerAddress.host)))
+  if (families.has(4) && families.has(6)) {
+    throw new CommandError('the machines must all have IPv4 addresses, or all IPv6 addresses')
   }
   const ports = machines.flatMap(({ address, peerAddress }) => [address, peerAddress].map(textOf))
   const twice = ports.find((port, place) => ports.indexOf(port) !== place)

@@ -52,6 +52,19 @@ export function changeMachines(
   })
 }
 
+/** With `addresses`, the folder gets exactly these machines. One whose address stays keeps its id. */
+export async function machinesForRestore(
+  dir: string,
+  addresses: readonly Address[] | null,
+  now: Date,
+): Promise<readonly Machine[]> {
+  const before = await withMachines(dir, async (machines) => machines)
+  if (addresses === null) return before
+  const gone = before.filter(({ address }) => !addresses.map(textOf).includes(textOf(address)))
+  const removedIds = gone.map(({ id }) => id)
+  return (await changeMachines(dir, addresses, removedIds, now)).added
+}
+
 /** The machines after the change. One that is there already is not added again. */
 function planned(
   before: readonly Machine[],

@@ -6,6 +6,7 @@ import type { Machine } from './machines.ts'
 import type { Change, Renewal } from './maintain.ts'
 
 const PREPARED = 'needs Node.js 26, and the package sekali in /opt/sekali'
+const RESTORE_FROM = '/srv/restore'
 
 export function stepsAfterCreation(dir: string, machines: readonly Machine[]): string[] {
   return [
@@ -39,6 +40,30 @@ export function stepsAfterChange(dir: string, { added, kept, removedIds }: Chang
     ...installs(dir, kept),
     ...(removed ? [`# On ${removed}, disable the service sekali, and delete its data.`] : []),
     '# Update the lists of nodes in your load balancer, in your clients, and in copies of this folder.',
+  ]
+}
+
+/** One chain, which ends at the first failure: only a machine that install.sh has accepted gets the data. */
+export function stepsOfRestore(
+  dir: string,
+  machines: readonly Machine[],
+  backup: string,
+): string[] {
+  const restore = [
+    `mkdir -p ${RESTORE_FROM}`,
+    `tar -xf - -C ${RESTORE_FROM}`,
+    `chown -R sekali ${RESTORE_FROM}`,
+    `printf "\\nRESTORE_FROM=%s\\n" ${RESTORE_FROM} >> /etc/sekali/settings`,
+    'systemctl restart sekali',
+  ].join(' && ')
+  const copies = machines.map(
+    ({ address }) =>
+      `tar -cf - -C ${fileIn(backup, '.')} . | ssh root@${address.host} '${restore}'`,
+  )
+  return [
+    `# Each machine ${PREPARED}. Do not found the cluster, but run:`,
+    [...installs(dir, machines), ...copies].join(' &&\n'),
+    '# When all nodes are ready, go on with docs/operations/backup.md, "Restore".',
   ]
 }
 

@@ -9,8 +9,16 @@ import { parseEnv } from 'node:util'
 import { describe, expect, onTestFinished } from 'vitest'
 import { addressesOf, namesOf } from '../../../../cluster/commands/init/addresses.ts'
 import { createFolder } from '../../../../cluster/commands/init/create.ts'
-import { changeMachines, renewCertificates } from '../../../../cluster/commands/init/maintain.ts'
-import { stepsAfterChange, stepsAfterCreation } from '../../../../cluster/commands/init/steps.ts'
+import {
+  changeMachines,
+  machinesForRestore,
+  renewCertificates,
+} from '../../../../cluster/commands/init/maintain.ts'
+import {
+  stepsAfterChange,
+  stepsAfterCreation,
+  stepsOfRestore,
+} from '../../../../cluster/commands/init/steps.ts'
 import { readConfig } from '../../../../node/config/config.ts'
 import { test as base } from '../../../fixture.ts'
 import { Pki } from '../../../pki.ts'
@@ -18,7 +26,7 @@ import { Pki } from '../../../pki.ts'
 const NOW = new Date()
 const inDays = (days: number) => new Date(NOW.getTime() + days * 86_400_000)
 const hosts = (text: string) => (text === '' ? [] : addressesOf('--hosts', text))
-const create = (dir: string, text = '10.0.0.1,db2.example.com,[fd00::3]:443') =>
+const create = (dir: string, text = '10.0.0.1,db2.example.com,10.0.0.3:443') =>
   createFolder(dir, hosts(text), ['sekali.example.com'], NOW)
 const change = (dir: string, added: string, ...removed: string[]) =>
   changeMachines(dir, hosts(added), removed, NOW)
@@ -70,17 +78,28 @@ describe('a new folder', () => {
       expect(config.peers.map(({ url }) => url)).toEqual([
         'http://10.0.0.1:9001',
         'http://db2.example.com:9001',
-        'http://[fd00::3]:1443',
+        'http://10.0.0.3:1443',
       ])
     }
-    expect(settingsOf(dir, 'n3')).toMatchObject({ HOST: '::', PORT: '443' })
+    expect(settingsOf(dir, 'n3')).toMatchObject({ HOST: '0.0.0.0', PORT: '443' })
+  })
+
+  test('listens on IPv6 too where a host has, or may have, such an address', async ({
+    directory,
+  }) => {
+    await create(directory, 'db1,[fd00::2]:443')
+
+    for (const id of ['n1', 'n2'])
+      expect(settingsOf(directory, id)).toMatchObject({ HOST: '::', PEER_HOST: '::' })
+    expect(settingsOf(directory, 'n1').PEERS).toBe('n1=http://db1:9001,n2=http://[fd00::2]:1443')
+    expect(certificateOf(directory, 'n2').subjectAltName).toContain('IP Address:FD00:0:0:0:0:0:0:2')
   })
 
   test('certifies each machine for its own host and the shared names', ({ dir }) => {
     expect(['n1', 'n2', 'n3'].map((id) => certificateOf(dir, id).subjectAltName)).toEqual([
       'IP Address:10.0.0.1, DNS:sekali.example.com',
       'DNS:db2.example.com, DNS:sekali.example.com',
-      'IP Address:FD00:0:0:0:0:0:0:3, DNS:sekali.example.com',
+      'IP Address:10.0.0.3, DNS:sekali.example.com',
     ])
     expect(verify(dir, 'n1')).toContain('OK')
   })
@@ -131,6 +150,7 @@ describe('a new folder', () => {
     ['a,a:8001', 'twice'],
     ['a:8001,a:9001', 'two nodes would listen on a:9001'],
     ['a,localhost', 'loopback'],
+    ['10.0.0.1,[fd00::2]', 'or all IPv6'],
     ['a,b,c,d,e,f,g,h,i,j', '1 to 9 machines'],
     ['a:65000', 'from 1 to 64535'],
     ...['a,', 'https://a', 'a b', '-oa', '$(a)', 'a\nb=c', '10.0.1', '0.0.0.0', '::', 'a.'].map(
@@ -171,6 +191,7 @@ describe('a change of machines', () => {
     expect(settingsOf(dir, 'n4')).toEqual({
       ...settingsOf(dir, 'n1'),
       ...{ NODE_ID: 'n4', ADVERTISE_URL: 'https://db4:8001', RESTORE_FROM: undefined },
+      ...{ HOST: '::', PEER_HOST: '::' },
     })
     for (const list of LISTS) expect(read(dir, list)).toContain('db4:8001')
     expect(verify(dir, 'n4')).toContain('OK')
@@ -179,7 +200,7 @@ describe('a change of machines', () => {
   test('never gives out the id of a removed machine again', async ({ dir }) => {
     await change(dir, '', 'n3')
 
-    const { added } = await change(dir, '[fd00::3]:443')
+    const { added } = await change(dir, '10.0.0.3:443')
 
     expect(added.map(({ id }) => id)).toEqual(['n4'])
     expect(settingsOf(dir, 'n1').PEERS).not.toContain('n3')
@@ -190,6 +211,23 @@ describe('a change of machines', () => {
 
     expect(settingsOf(dir, 'n5').PEERS).toBe('n4=http://a:9001,n5=http://b:9001')
     expect(steps.at(-1)).toContain('restore a backup')
+  })
+
+  test('for a restore keeps the id of an address that stays', async ({ dir }) => {
+    const machines = await machinesForRestore(dir, hosts('10.0.0.1,a'), NOW)
+
+    expect(machines.map(({ id }) => id)).toEqual(['n1', 'n4'])
+    expect(settingsOf(dir, 'n1').PEERS).toBe('n1=http://10.0.0.1:9001,n4=http://a:9001')
+    expect(await machinesForRestore(dir, null, NOW)).toEqual(machines)
+  })
+
+  test('for a restore copies no backup after a failed install', async ({ dir }) => {
+    const steps = stepsOfRestore(dir, await machinesForRestore(dir, null, NOW), dir).join('\n')
+    const stubs = 'sh() { echo install; false; }; tar() { :; }; ssh() { echo copy; }'
+
+    const printed = execFileSync('sh', ['-c', `${stubs}\n${steps}\necho $?`])
+
+    expect(String(printed)).toBe('install\n1\n')
   })
 
   test('is completed by repeating it after a failed write', async ({ dir }) => {
