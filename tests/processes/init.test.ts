@@ -155,7 +155,7 @@ test('install.sh fails for a node that would not run, or does not', async ({
   const taken = createServer((socket) => socket.destroy()).listen(ports.basePort, hostOf(1))
   onTestFinished(() => void taken.close())
   await once(taken, 'listening')
-  await expect(install("LOG_LEVEL='info'")).rejects.toThrow(/EADDRINUSE.*does not listen/s)
+  await expect(install()).rejects.toThrow(/EADDRINUSE.*does not listen/s)
 
   writeFileSync(machines.pathOn(1, 'environment'), `PATH=${machines.pathOn(1, 'srv')}\n`)
   await expect(install()).rejects.toThrow('the service would not find node')

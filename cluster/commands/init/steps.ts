@@ -62,7 +62,8 @@ export function stepsOfRestore(
   )
   return [
     `# Each machine ${PREPARED}. Do not found the cluster, but run:`,
-    [...installs(dir, machines), ...copies].join(' &&\n'),
+    ...[...installs(dir, machines), ...copies.slice(0, -1)].map((step) => `${step} &&`),
+    ...copies.slice(-1),
     '# When all nodes are ready, go on with docs/operations/backup.md, "Restore".',
   ]
 }
