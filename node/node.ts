@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Assembly, Surroundings } from './assembly/assembly.ts'
 import { type Background, openBackground } from './assembly/background.ts'
-import { remindOfFounding } from './assembly/founding-reminder.ts'
+import { remindOfFounding, remindOfSkippedRestore } from './assembly/founding-reminder.ts'
 import { type Front, openFront } from './assembly/front.ts'
 import { Links } from './assembly/links.ts'
 import { type Member, openMember } from './assembly/member.ts'
@@ -23,6 +23,8 @@ import { lockDirectory } from './leveldb/directory-lock.ts'
 
 const HANDOVER_MS_MAX = 1_500
 const DRAIN_MS_MAX = 2_500
+/** A node that has heard no voter by then is alone, and must serve its operator. */
+const VOTERS_WAIT_MS_MAX = 3_000
 
 export interface RunningNode {
   readonly port: number
@@ -106,6 +108,9 @@ async function startParts(assembly: Assembly, probe: StartingProbe) {
   // A rescue takes no events, and this check could meet its damage.
   if (config.shard !== null && !replica.rebuilding && !config.isRescue)
     await refuseMovedTopics(machine, config.shard)
+  // Its file may have a token that the voters have removed.
+  if (config.clients !== null && !config.isRescue)
+    await waitUntil(() => front.isInformed(), VOTERS_WAIT_MS_MAX, around.monotonicMs)
   await probe.close()
   const port = await front.listen()
   if (config.isRescue) around.log.warn('RESCUE=on: this node only reads, from a copy of its files')
@@ -114,6 +119,8 @@ async function startParts(assembly: Assembly, probe: StartingProbe) {
     background.start()
   }
   defer(remindOfFounding(member.backend, around.log))
+  if (config.restore.from !== null && !config.isRescue)
+    defer(remindOfSkippedRestore(backend, around.log))
   // Nothing can end process 1 of a container from inside while its main thread hangs.
   if (process.pid !== 1) {
     const isInBackground = () => replica.glance().role === 'follower' && backend.pending === 0
@@ -128,10 +135,7 @@ export async function finish(
   front: Front,
   monotonicMs: () => number,
 ): Promise<void> {
-  const until = async (holds: () => boolean, msMax: number): Promise<void> => {
-    const deadlineMs = monotonicMs() + msMax
-    while (!holds() && monotonicMs() < deadlineMs) await sleep(5)
-  }
+  const until = (holds: () => boolean, msMax: number) => waitUntil(holds, msMax, monotonicMs)
   backend.stopTaking()
   // Before the handover: if all nodes stop together, there may be no leader after it.
   await backend.quickDuplicates?.report()
@@ -142,4 +146,9 @@ export async function finish(
   await replica.checkpoint()
   const checkpointIsInLog = () => replica.idle
   await until(checkpointIsInLog, DRAIN_MS_MAX)
+}
+
+async function waitUntil(holds: () => boolean, msMax: number, monotonicMs: () => number) {
+  const deadlineMs = monotonicMs() + msMax
+  while (!holds() && monotonicMs() < deadlineMs) await sleep(5)
 }
