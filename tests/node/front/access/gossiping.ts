@@ -16,6 +16,7 @@ const REPORT: Omit<PeerReport, 'annexes'> = {
   ...{ received: 0, unique_processed: 0, duplicate_dropped: 0, conflicts: 0, last_position: 0 },
   ...{ uptime_seconds: 1, standing: 'member', rebuilding: false, fsync: true, lags: [] },
   digest: '0'.repeat(32),
+  state_digest: '0'.repeat(32),
 }
 /** The other annexes of a real node take less. */
 const OTHER_ANNEXES = { own: () => 'x'.repeat(800), heard: () => {} }
