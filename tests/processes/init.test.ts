@@ -173,5 +173,5 @@ test('a restore after a mistaken founding says that it has not happened', async 
 
   await expect
     .poll(() => readFileSync(machines.pathOn(1, 'journal'), 'utf8'))
-    .toMatch(/the backup was not restored.*empty DATA_DIR/)
+    .toMatch(/empty DATA_DIR.*the backup was not restored/)
 })
