@@ -51,8 +51,9 @@ export const storedRunAtSchema = z.string().optional().meta({
   description: 'In UTC. Only if the event was published with run_at or delay_sec.',
 })
 
-export const KEY_FROM = /^(?:content|id|[0-9a-f]{32})$/
-export const KEY_FROM_FAULT = 'is not "content", "id" or the 32 hexadecimal digits of an export'
+export const KEY_FROM = /^(?:content|run_at|id|[0-9a-f]{32})$/
+export const KEY_FROM_FAULT =
+  'is not "content", "run_at", "id" or the 32 hexadecimal digits of an export'
 
 const keyFromSchema = z.string().regex(KEY_FROM, KEY_FROM_FAULT).optional()
 

@@ -18,6 +18,7 @@ import {
   KEY_FROM_CONTENT,
   KEY_FROM_FINGERPRINT,
   KEY_FROM_ID,
+  KEY_FROM_RUN_AT,
   KEY_SPACE_TOPIC,
 } from '../../machine/formats/command.ts'
 import { showInput } from '../../util/show-input.ts'
@@ -88,10 +89,17 @@ export class EventEncoder extends Encoder {
 
   #keyRule(): number {
     const keyFrom = this.#keyFrom
-    if (keyFrom === null)
-      return this.#parts[TIMESTAMP].bytes === this.#receivedAt ? KEY_FROM_CONTENT : KEY_FROM_ALL
     if (keyFrom === 'id') return KEY_FROM_ID
-    return keyFrom === 'content' ? KEY_FROM_CONTENT : KEY_FROM_FINGERPRINT
+    if (keyFrom === 'run_at') return KEY_FROM_RUN_AT
+    if (keyFrom !== null) return keyFrom === 'content' ? KEY_FROM_CONTENT : KEY_FROM_FINGERPRINT
+    // This may be the export of an event with KEY_FROM_ALL, which has no `key_from` and must keep its key.
+    if (this.#parts[TIMESTAMP].bytes !== this.#receivedAt) return KEY_FROM_ALL
+    return this.#hasRunAt ? KEY_FROM_RUN_AT : KEY_FROM_CONTENT
+  }
+
+  /** A delay does not count, because it gives another time whenever the event is sent again. */
+  get #hasRunAt(): boolean {
+    return this.#time !== null && !this.#time.isDelay
   }
 
   readonly #member = (): void => {
@@ -206,6 +214,8 @@ export class EventEncoder extends Encoder {
     const topic = parts[TOPIC]
     const fault = topicFault(topic.bytes, topic.start, topic.end)
     if (fault !== null) this.note('topic', fault)
+    if (this.#keyFrom === 'run_at' && !this.#hasRunAt)
+      this.note('key_from', 'is "run_at", but the event has no run_at')
 
     const timestamp = parts[TIMESTAMP]
     if (timestamp.bytes === ABSENT) {

@@ -53,12 +53,14 @@ export const IS_DELAY = 128
 /** With IS_STRIPPED: the fingerprint has zeros behind its first SHORT_FINGERPRINT_BYTES. */
 export const IS_SHORT = 128
 export const SHORT_FINGERPRINT_BYTES = 4
-/** Without IS_STRIPPED: these two bits say what the key is made of, beside the topic and the id (event-key.ts). */
-export const KEY_RULE = 8 | 64
+/** Without IS_STRIPPED: these three bits say what the key is made of, beside the topic and the id (event-key.ts). */
+export const KEY_RULE = 4 | 8 | 64
 /** The fingerprint, the source and the timestamp. It is the only rule below KEYS_LOG_FORMAT. */
 export const KEY_FROM_ALL = 0
 export const KEY_FROM_CONTENT = 8
 export const KEY_FROM_ID = 64
+/** The fingerprint and `run_at`. The bit 4 never stands alone, where it would mean DELETED. */
+export const KEY_FROM_RUN_AT = 4 | 8
 /** The key of KEY_FROM_CONTENT, but the stored fields do not give the fingerprint, so an export must carry it. */
 export const KEY_FROM_FINGERPRINT = 8 | 64
 export const RUN_AT_BYTES = 6

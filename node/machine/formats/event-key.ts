@@ -13,6 +13,7 @@ import {
   KEY_FROM_ALL,
   KEY_FROM_CONTENT,
   KEY_FROM_ID,
+  KEY_FROM_RUN_AT,
   KEY_SPACE_AT,
   KEY_SPACE_SOURCE,
 } from './command.ts'
@@ -29,6 +30,7 @@ export function keyFromOf(event: EventCursor): string | null {
   const { keyRule } = event
   if (keyRule === KEY_FROM_ALL) return null
   if (keyRule === KEY_FROM_ID) return 'id'
+  if (keyRule === KEY_FROM_RUN_AT) return 'run_at'
   return keyRule === KEY_FROM_CONTENT ? 'content' : fingerprintOf(event)
 }
 
@@ -48,9 +50,11 @@ function withoutTimestamp(event: EventCursor): string {
   const topic = event.text(event.topicAt, event.eventIdAt)
   const id = event.text(event.eventIdAt, event.sourceAt)
   if (event.keyRule === KEY_FROM_ID) return JSON.stringify([topic, id])
+  const fingerprint = fingerprintOf(event)
+  if (event.keyRule === KEY_FROM_RUN_AT)
+    return JSON.stringify([topic, id, fingerprint, event.runAtMs])
   // Of the deliveries that share an id, a hook stores all but the first as `ID~FINGERPRINT`. After a
   // restore, another one may come first.
-  const fingerprint = fingerprintOf(event)
   const suffix = `~${fingerprint}`
   const sentId = id.endsWith(suffix) ? id.slice(0, -suffix.length) : id
   return JSON.stringify([topic, sentId, fingerprint])

@@ -55,7 +55,8 @@ const stripe: Sender = (node, attempt) => {
 const SENDERS: [string, Sender, object?][] = [
   ['an event without a timestamp', (node) => node.publish(ORDER)],
   ['an event with one', (node) => node.publish({ ...ORDER, timestamp: '2020-01-01T00:00:00Z' })],
-  ['a job with a time', (node) => node.publish({ ...ORDER, delay_sec: 0 })],
+  ['a job with a delay', (node) => node.publish({ ...ORDER, delay_sec: 0 })],
+  ['a job with a run_at', (node) => node.publish({ ...ORDER, run_at: '2020-01-01T00:00:00Z' })],
   [
     'a CloudEvent without a time',
     (node) =>
@@ -119,15 +120,36 @@ test('the keys without a timestamp never change with the release', async () => {
 
   await node.publish(ORDER)
   await stripe(node, 0)
+  await node.publish({ ...ORDER, event_id: 'o-2', run_at: '2020-01-01T00:00:00Z' })
 
   expect(await keysIn(node)).toEqual([
     '1c8a1b48ee617e1aea73154caf86b0b9',
     'cc2c9438dee2367e6cfa961e76574f33',
+    '574421e3aba92eaf8b366cd1dfe32524',
   ])
 })
 
+test('an exported job without key_from keeps the key that omits its run_at', async () => {
+  const [old, imported] = [await startNode({ logFormatMax: KEYS_LOG_FORMAT - 1 }), await nodeAt(1)]
+  await old.publish({ ...ORDER, run_at: '2020-01-01T00:00:00Z' })
+
+  await copy(old, imported)
+
+  const keys = await keysIn(old)
+  expect(keys).toHaveLength(1)
+  expect(await keysIn(imported)).toEqual(keys)
+})
+
 test('events without a timestamp have different keys if they differ in anything', async () => {
-  const changes = [{}, { topic: 'order' }, { event_id: 'o-2' }, { source: 'a' }, { payload: {} }]
+  const changes = [
+    {},
+    { topic: 'order' },
+    { event_id: 'o-2' },
+    { source: 'a' },
+    { payload: {} },
+    { run_at: '2020-01-01T00:00:00Z' },
+    { run_at: '2020-02-01T00:00:00Z' },
+  ]
   const keys: string[] = []
 
   for (const change of changes) {
@@ -182,13 +204,18 @@ test('a node with an empty disk learns the log format before it stores an event'
   expect((await first.request('/events')).body.events).toMatchObject([{ key_from: 'content' }])
 })
 
-test.each(['"all"', '""', '7', `"${'A'.repeat(32)}"`, '"id","key_from":"id"'])(
-  'a key_from of %s is refused',
-  async (json) => {
-    const node = await nodeAt(0)
+test.each([
+  '"all"',
+  '""',
+  '7',
+  `"${'A'.repeat(32)}"`,
+  '"id","key_from":"id"',
+  '"run_at"',
+  '"run_at","delay_sec":0',
+])('a key_from of %s is refused', async (json) => {
+  const node = await nodeAt(0)
 
-    const { body } = await node.publish(`{"topic":"a","event_id":"1","key_from":${json}}`)
+  const { body } = await node.publish(`{"topic":"a","event_id":"1","key_from":${json}}`)
 
-    expect(body).toMatchObject({ code: 'invalid_event', field: 'key_from' })
-  },
-)
+  expect(body).toMatchObject({ code: 'invalid_event', field: 'key_from' })
+})
