@@ -59,6 +59,16 @@ def raising(error):
     return handle
 
 
+def test_a_copy_keeps_what_the_key_is_made_of(call, topic):
+    call(lambda own: own.publish(topic, event_id="a"))
+    [stored] = call(lambda own: own.events(topic))
+    copy = Event(topic, event_id="b", timestamp=stored.timestamp, key_from=stored.key_from)
+
+    call(lambda own: own.publish_many([copy]))
+
+    assert [each.key_from for each in call(lambda own: own.events(topic))] == ["content"] * 2
+
+
 def test_an_event_and_its_result_wait_for_their_times(call, client, topic):
     due = datetime.now(timezone(timedelta(hours=7))) + timedelta(seconds=2)
     call(lambda own: own.publish(topic, event_id="a", run_at=due))

@@ -34,6 +34,8 @@ class Event:
     run_at: datetime | str | None = None
     """No consumer group gets the event before this time. `delay_sec` is the alternative."""
     delay_sec: float | timedelta | None = None
+    key_from: str | None = None
+    """For a copy of a stored event: its `key_from`, so that the copy has the same `key`."""
 
     def __post_init__(self) -> None:
         """A model that cannot be stored raises here, where a handler's unit test sees it."""
@@ -87,3 +89,4 @@ class StoredEvent[P = dict[str, Any]](_Stored[P]):
     history: str
     cloudevent: bool
     run_at: str | None = None
+    key_from: str | None = None

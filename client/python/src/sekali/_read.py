@@ -88,6 +88,7 @@ class Reader:
                 history=reply.history,
                 cloudevent="cloudevent" in event,
                 run_at=event.get("run_at"),
+                key_from=event.get("key_from"),
             )
             for event in page["events"]
         ]

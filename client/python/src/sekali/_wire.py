@@ -49,6 +49,8 @@ def event_fields(event: Event) -> dict[str, Any]:
         fields["timestamp"] = time_text(event.timestamp, "timestamp")
     if event.run_at is not None:
         fields["run_at"] = time_text(event.run_at, "run_at")
+    if event.key_from is not None:
+        fields["key_from"] = event.key_from
     if event.delay_sec is not None:
         delay = fields["delay_sec"] = seconds_of(event.delay_sec)
         if not isinstance(delay, int | float) or not 0 <= delay < math.inf:
