@@ -39,6 +39,8 @@ export interface Job {
 interface Run {
   readonly job: Job
   readonly replay?: string
+  /** It is the replay of a job that was not discarded. */
+  readonly hasRun?: boolean
   /** By a redrive or a replay, whatever its time is. */
   isForced?: boolean
   wasDelivered?: boolean
@@ -108,7 +110,7 @@ export class GroupModel {
     if (op.type === 'replay') this.#replay(op, answer)
     if (op.type === 'discard') this.#discard(op, answer, group, dueToMs)
     if (op.type === 'ack' && op.token === undefined)
-      for (const at of answer.discarded ?? []) this.#discarded.add(at)
+      for (const at of answer.discarded ?? []) this.#noteDiscard(at)
     if (op.type === 'ack' || op.type === 'discard') for (const at of answer.acked) this.#finish(at)
     if (op.type === 'nack' && op.mode === 'later')
       for (const at of answer.returned)
@@ -131,7 +133,8 @@ export class GroupModel {
 
   /** Call this after each op in a log format that notes no discards. */
   noteOlderFormat(): void {
-    this.#endedEarlier = new Set(this.done.keys())
+    const replayed = [...this.open].filter(([, run]) => run.replay !== undefined)
+    this.#endedEarlier = new Set([...this.done.keys(), ...replayed.map(([at]) => at)])
   }
 
   #discard({ matches, states }: Discard, { acked }: Ended, group: Group, dueToMs: number): void {
@@ -145,7 +148,11 @@ export class GroupModel {
       if (acked.includes(at) !== isExpected)
         this.#broken(`${isExpected ? 'does not discard' : 'discards'} the ${state} job ${at}`)
     }
-    for (const at of acked) this.#discarded.add(at)
+    for (const at of acked) this.#noteDiscard(at)
+  }
+
+  #noteDiscard(at: number): void {
+    if (!this.open.get(at)?.hasRun) this.#discarded.add(at)
   }
 
   /** After a sweep, which leaves a forgotten message only to the worker that holds it. */
@@ -227,8 +234,8 @@ export class GroupModel {
       const job = this.done.get(at) ?? this.#broken(`replays ${at}, which is not done`)
       this.#replayed.add(`${name} ${at}`)
       this.done.delete(at)
-      this.#discarded.delete(at)
-      this.open.set(at, { job, replay: name, isForced: true })
+      const hasRun = !this.#discarded.delete(at)
+      this.open.set(at, { job, replay: name, isForced: true, hasRun })
     }
   }
 

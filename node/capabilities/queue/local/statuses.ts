@@ -9,7 +9,7 @@ import { eventKey } from '../../events/index.ts'
 import { type GroupRecord, SHOWN_STATES } from '../replicated/bundle.ts'
 import type { Group } from '../replicated/group.ts'
 import type { Match } from '../replicated/ops.ts'
-import { unfinishedStateOf } from '../replicated/steering.ts'
+import { isDiscarded, unfinishedStateOf } from '../replicated/steering.ts'
 import { isPassed } from '../replicated/stock.ts'
 import { matchOf, sourceOf } from './due-events.ts'
 import type { QueueApi } from './queue-service.ts'
@@ -93,10 +93,10 @@ export function progressOf(match: Match, group: Group, { service, wallMs }: Queu
   return state === null ? endOf(match, group) : { state }
 }
 
-function endOf(match: Match, { record, discards, marks }: Group): Progress {
+function endOf(match: Match, group: Group): Progress {
   const [position] = match
-  if (discards.has(position) || marks.discarded.has(position))
-    return { state: 'done', discarded: true }
+  const { record } = group
+  if (isDiscarded(position, group)) return { state: 'done', discarded: true }
   const { startedBy = record.frontier, notedAfter, notesLostTo = 0 } = record
   const start = startOf(record)
   if (position <= (start ?? startedBy)) return { state: start === null ? 'unknown' : 'skipped' }

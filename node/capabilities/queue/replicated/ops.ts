@@ -241,7 +241,7 @@ export interface Replay extends Timed {
   readonly type: 'replay'
   readonly group: number
   readonly matches: readonly Match[]
-  readonly replay: Omit<ReplayTag, 'since'>
+  readonly replay: Omit<ReplayTag, 'since' | 'wasDiscarded'>
 }
 
 export interface ReplayTag {
@@ -249,6 +249,8 @@ export interface ReplayTag {
   readonly hasNewResults: boolean
   /** A lower token is from an earlier run, so its ack does not end this one. */
   readonly since: number
+  /** Before the replay. A discard of the replay returns the job to that state. */
+  readonly wasDiscarded?: true
 }
 
 export type QueueAnswer =

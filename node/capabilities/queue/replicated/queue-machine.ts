@@ -49,7 +49,7 @@ import {
 import { allowanceOf, windowAfter } from './rate.ts'
 import { hasTooManyBegun, hasTooManyDead, keepsReasons, parkingRoomOf } from './room.ts'
 import { byDelay, deliveryOf, failedOnce, putOff, suspected } from './rows.ts'
-import { discard, redrive, replay, retryNow, runNow } from './steering.ts'
+import { countsAsDiscard, discard, redrive, replay, retryNow, runNow } from './steering.ts'
 import { stock } from './stock.ts'
 
 const LEASE_EXPIRED = 'the lease expired: its worker has crashed, hangs or cannot be reached'
@@ -303,13 +303,14 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
     }
     const isLate = hasNewResults && (ended.length === 0 || !this.#resultsFit(op))
     if (group === undefined || refused.length > 0 || isLate) return notHeld(refused)
-    this.bundles.remove(group, ended)
-    group.deadLetters.remove(endedDead)
     const acked = [...ended.map(({ position }) => position), ...endedDead]
     const dead = ended.filter(({ state }) => state === 'dead').map(({ position }) => position)
     const discarded = [...dead, ...endedDead]
     // With a token, a worker reports late that it has succeeded.
-    if (op.token === undefined) this.#groups.setDiscarded(group, discarded, true)
+    const noted = op.token === undefined ? discarded.filter((at) => countsAsDiscard(at, group)) : []
+    this.bundles.remove(group, ended)
+    group.deadLetters.remove(endedDead)
+    this.#groups.setDiscarded(group, noted, true)
     return discarded.length === 0 ? { acked } : { acked, discarded }
   }
 

@@ -114,13 +114,20 @@ export function discard(
     ended.filter(([position]) => !known.has(position)),
   )
   if (refusal !== null) return refusal
+  const noted = ended.map(positionOf).filter((position) => countsAsDiscard(position, group))
   group.parked.remove(parked)
   groups.bundles.remove(group, messages)
   group.deadLetters.remove(dead)
   if (!groups.old.unmarkedDiscards && !groups.notesDiscards)
     for (const [position] of ended) group.marks.setDiscarded(position, true)
-  groups.setDiscarded(group, ended.map(positionOf), true)
+  groups.setDiscarded(group, noted, true)
   return { acked: ended.map(positionOf) }
+}
+
+/** False for the replay of a job that has run. Call it before the message is removed. */
+export function countsAsDiscard(position: number, { messages, deadLetters }: Group): boolean {
+  const replay = (messages.get(position)?.tag ?? deadLetters.get(position))?.replay
+  return replay === undefined || replay.wasDiscarded === true
 }
 
 /** The matches that are in one of the states of a discard. */
@@ -162,16 +169,24 @@ export function replay(groups: Groups, group: Group, op: Replay): number | Refus
   if (countFitting(fresh, groups.roomOf(group)) < fresh.length) return noRoom(group)
   if (fresh.length === 0) return 0
   const replay = { ...asked, since: groups.records.nextNumber() }
+  const ofDiscarded = { ...replay, wasDiscarded: true } as const
+  const tags = fresh.map(([position]) => ({
+    replay: groups.notesDiscards && isDiscarded(position, group) ? ofDiscarded : replay,
+    ...timeTag(groups, op),
+  }))
   groups.replays.add(group.number, replay.name, fresh.map(positionOf))
   if (!groups.old.unmarkedDiscards)
     for (const [position] of fresh) group.marks.setDiscarded(position, false)
   groups.setDiscarded(group, fresh.map(positionOf), false)
-  const tag = { replay, ...timeTag(groups, op) }
-  const rows = fresh.map(([position, key]) =>
-    rowOf(position, 0, key ?? undefined, false, { turn: groups.turnAfter(group), ...tag }),
+  const rows = fresh.map(([position, key], at) =>
+    rowOf(position, 0, key ?? undefined, false, { turn: groups.turnAfter(group), ...tags[at] }),
   )
   groups.addWaiting(group, rows)
   return rows.length
+}
+
+export function isDiscarded(position: number, { discards, marks }: Group): boolean {
+  return discards.has(position) || marks.discarded.has(position)
 }
 
 /** True for an event that is yet to become a message of the group. */

@@ -62,6 +62,31 @@ test('a replay undoes a discard, and an erasure hides it', async () => {
   expect(await jobs.figures()).toMatchObject({ done: 3, discarded: 2 })
 })
 
+test.each([
+  ['waiting', 'discard'],
+  ['retrying', 'discard'],
+  ['dead', 'discard'],
+  ['dead', 'ack'],
+])('a %s replay that is ended by %s leaves its job as it was before', async (state, route) => {
+  await jobs.setUp()
+  await jobs.publish({ ran: {} })
+  await jobs.work()
+  await jobs.publish({ cancelled: {} })
+  await jobs.send('discard', { id: 'cancelled' })
+  await jobs.send('replay', { name: 'again', positions: [1, 2] })
+  if (state !== 'waiting') {
+    const how = state === 'dead' ? { mode: 'dead' } : { delay_sec: 3_600 }
+    await jobs.send('nack', { token: (await jobs.take()).token, ...how })
+  }
+  expect([await endOf('ran'), await endOf('cancelled')]).toEqual([state, state])
+
+  await jobs.send(route, { positions: [1, 2] })
+
+  expect([await endOf('ran'), await endOf('cancelled')]).toEqual(['done', 'done discarded'])
+  expect(await listed({ state: 'done', discarded: true })).toEqual(['cancelled'])
+  expect(await jobs.figures()).toMatchObject({ done: 2, discarded: 1 })
+})
+
 test('an ack discards a dead message, unless its worker reports a late success', async () => {
   await jobs.publish({ late: {}, dropped: {} })
   const { token } = await jobs.take()
