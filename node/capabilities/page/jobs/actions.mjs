@@ -32,6 +32,8 @@ const ACTIONS = [
   },
 ]
 
+const FULL = 'The group is full. Try again when its workers have caught up.'
+
 const outcome = byId('outcome', HTMLParagraphElement)
 const dialog = byId('question', HTMLDialogElement)
 const yes = byId('yes', HTMLButtonElement)
@@ -144,24 +146,24 @@ async function change(action, choice, positions) {
     setText(outcome, made.result)
   }
   if (made.count === choice.count) return
-  const why = choice.one ? await fateOf(choice, choice.one) : fateOfOthers(action, choice, made)
+  if (made.isFull) return setText(outcome, `${made.result} ${FULL}`)
+  const why = choice.one ? await fateOf(choice, choice.one) : fateOfOthers(choice, made)
   setText(outcome, `${made.result} ${why}`)
 }
 
-/** @type {(action: Action, choice: Choice, made: Change) => string} */
-function fateOfOthers({ route }, { state }, { isInDoubt }) {
-  const others = `no longer ${state}${route === RUNS.route ? ', or the group is full' : ''}.`
+/** @type {(choice: Choice, made: Change) => string} */
+function fateOfOthers({ state }, { isInDoubt }) {
+  const others = `no longer ${state}.`
   return isInDoubt
     ? `A response was lost. The others were changed by that request, or are ${others}`
     : `The others are ${others}`
 }
 
 /** @type {(choice: Choice, one: { position: number }) => Promise<string>} */
-async function fateOf({ topic, group, state }, { position }) {
+async function fateOf({ topic, group }, { position }) {
   const answer = await get('/queue/messages', { topic, group, position }).catch(nullFor(404))
   const status = answer?.messages.find(({ group_topic }) => group_topic === topic)
   if (status === undefined) return 'Its event was deleted.'
-  if (status.state === state) return 'The group is full.'
   return status.state === 'held' ? 'It is running.' : `It is ${shownStateOf(status)} now.`
 }
 

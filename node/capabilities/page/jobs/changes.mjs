@@ -7,6 +7,8 @@ import { AskError } from '../common/ask.mjs'
 import { counted, whole } from '../common/format.mjs'
 import { patiently, send } from './requests.mjs'
 
+/** @typedef {{ redriven?: number, stopped_early?: true, discarded?: number[] }} Answer */
+
 /** In place of a state: all that a discard of a source covers. */
 export const PENDING = 'waiting, retrying or scheduled'
 export const POSITIONS_PER_REQUEST = 1_000
@@ -15,6 +17,8 @@ export class Change {
   count = 0
   /** A request got no response, so `count` may be too low. */
   isInDoubt = false
+  /** The group had no room for a part. The later parts are not sent, because they would overtake it. */
+  isFull = false
   #action
   #listing
   #positions
@@ -56,7 +60,7 @@ export class Change {
     const warn = (/** @type {Event} */ leaving) => leaving.preventDefault()
     addEventListener('beforeunload', warn)
     try {
-      for (let at = 0; at < this.#positions.length; at += POSITIONS_PER_REQUEST) {
+      for (let at = 0; at < this.#positions.length && !this.isFull; at += POSITIONS_PER_REQUEST) {
         showProgress()
         await sendWithoutRefused(this.#positions.slice(at, at + POSITIONS_PER_REQUEST), how)
       }
@@ -70,11 +74,9 @@ export class Change {
     const { topic, group, state } = this.#listing
     const request = { topic, group, positions, state: state === PENDING ? PENDING_STATES : state }
     try {
-      const { redriven, discarded = [] } =
-        /** @type {{ redriven?: number, discarded?: number[] }} */ (
-          await send('POST', this.#action.route, request)
-        )
-      this.count += redriven ?? discarded.length
+      const answer = /** @type {Answer} */ (await send('POST', this.#action.route, request))
+      this.count += answer.redriven ?? answer.discarded?.length ?? 0
+      this.isFull ||= answer.stopped_early === true
     } catch (error) {
       this.isInDoubt ||= error instanceof AskError && error.mayHaveEffect
       throw error

@@ -264,6 +264,24 @@ test.each([
   },
 )
 
+test('a retry stops at the first part for which the group has no room, and says so', async () => {
+  const node = await nodeWith(numbered(1_010))
+  await kill(node, 1_000, 'HTTP 503')
+  await kill(node, 10, 'HTTP 503')
+  const { page, sees, button } = await show(node, '?topic=jobs&state=dead')
+  let parts = 0
+  await page.route('**/queue/redrive', (route) => {
+    parts += 1
+    return route.fulfill({ json: { status: 'ok', redriven: 7, stopped_early: true } })
+  })
+
+  await button('Retry 1,010').first().click()
+  await page.locator('#yes').click()
+
+  await sees('Retried 7 of 1,010 messages. The group is full.')
+  expect(parts).toBe(1)
+})
+
 test('jobs that died with different status codes have different reasons', async () => {
   const node = await nodeWith(numbered(15))
   await kill(node, 9, 'HTTP 503')
