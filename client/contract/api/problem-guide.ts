@@ -110,7 +110,7 @@ export const PROBLEM_GUIDE: Readonly<Record<ErrorCode, ProblemGuide>> = {
   ),
   group_overlaps: refused(
     'A group of this name exists for an overlapping topic, so a new group would repeat the jobs which that one has finished or cancelled. Nothing was created.',
-    'Give the worker a list with the old topic and the new ones. If it should run all jobs again, choose another name for the group, remove the old one, or set the new one up with `allow_overlap`.',
+    'Choose another name for the group, or remove the old one. To keep its progress, give the worker a list with the old topic and the new ones. To have both groups, send `allow_overlap` to `PUT /queue/groups`.',
   ),
   group_exists: refused(
     'The group exists with another `start` or `order`. `field` says which.',

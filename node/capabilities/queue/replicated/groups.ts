@@ -120,7 +120,9 @@ export class Groups {
       return { group: known.number }
     }
     if (op.mustExist) return new Refusal('group_not_found', 'the group was removed')
-    const overlap = this.records.format >= OVERLAPS_LOG_FORMAT ? overlapOf(op, this.all) : null
+    // The op does not say who has asked, so the refusal names no other topic.
+    const overlap =
+      this.records.format >= OVERLAPS_LOG_FORMAT ? overlapOf(op, this.all, () => false) : null
     if (overlap !== null) return new Refusal('group_overlaps', overlap, { field: 'topic' })
     if (this.#byName.size >= GROUPS_MAX)
       return limitReached('groupsMax', GROUPS_MAX, 'remove a group with DELETE /queue/groups')

@@ -5,10 +5,11 @@ import { TopicPattern } from '../../../util/topic-pattern.ts'
 import type { Group } from './group.ts'
 import type { SetUp } from './ops.ts'
 
-/** Says why this group, which does not exist, must not be created. Null if it may. */
+/** Says why this group, which does not exist, must not be created. Null if it may. It names only a topic that passes `maySee`. */
 export function overlapOf(
   { topic, group, allowsOverlap }: Pick<SetUp, 'topic' | 'group' | 'allowsOverlap'>,
   groups: Iterable<Group>,
+  maySee: (topic: string) => boolean,
 ): string | null {
   if (allowsOverlap) return null
   const pattern = new TopicPattern(topic)
@@ -16,8 +17,8 @@ export function overlapOf(
     .filter((record) => record.group === group && record.topic !== topic)
     .map((record) => record.topic)
     .filter((other) => pattern.overlaps(new TopicPattern(other)))
+  if (others.length === 0) return null
   // A node that has loaded its records has the groups in another order.
-  const [other] = others.sort()
-  if (other === undefined) return null
-  return `the topic ${topic} overlaps ${other}, for which the group ${group} already exists. A new group repeats the jobs that the existing one has finished or cancelled. To add topics, give the worker a list of ${other} and new ones that it does not cover. To drop topics, keep ${other} and let the handler skip them. To begin anew, choose another group name, or remove the old group. To create it all the same, set it up with allow_overlap (allowOverlap in TypeScript, --allow-overlap in commands)`
+  const [other = 'its topic'] = others.filter(maySee).sort()
+  return `choose another group name, or remove the old group ${group} with \`sekali queue remove\`: ${topic} overlaps ${other}, so a new group would repeat its jobs. To keep its progress, give the worker a list of ${other} and new topics. To have both groups, send allow_overlap to PUT /queue/groups (--allow-overlap in commands)`
 }

@@ -30,7 +30,7 @@ import type { GroupFigures } from '../local/figures.ts'
 import type { QueueApi } from '../local/queue-service.ts'
 import type { DeadLetter } from '../replicated/dead-letters.ts'
 import type { Group } from '../replicated/group.ts'
-import { setUpGroup } from './set-up.ts'
+import { maySeeGroupOf, setUpGroup } from './set-up.ts'
 import { positionFor, recordedStart, shownStart } from './start.ts'
 
 export function groupRoutes(api: QueueApi) {
@@ -87,7 +87,7 @@ export function groupRoutes(api: QueueApi) {
           settings,
           ...(asked.allow_overlap && { allowsOverlap: true as const }),
         }
-        const group = await setUpGroup(api, op, asked, c.get('guard'), () => isGone(c))
+        const group = await setUpGroup(api, op, asked, c.var, () => isGone(c))
         return c.json({ ...settingsOf(group), ...(await api.figures.promptly(group)) })
       },
     )
@@ -248,8 +248,7 @@ function settingsOf({ record }: Group): Omit<GroupsAnswer['groups'][number], key
 
 /** Refuses a caller who could see none of the groups that it asks for. */
 function visibleTo(caller: Caller, asked: string | undefined): (topic: string) => boolean {
-  const maySee = (topic: string): boolean =>
-    caller.has('observe') || caller.may('read', topic) || caller.may('work', topic)
+  const maySee = (topic: string): boolean => maySeeGroupOf(topic, caller)
   const seesSome =
     maySee(asked ?? '**') || (asked === undefined && (caller.has('read') || caller.has('work')))
   if (!seesSome) caller.need('work', asked ?? '**', 'topic')

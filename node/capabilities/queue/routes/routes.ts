@@ -215,7 +215,7 @@ async function consume(api: QueueApi, request: HotRequest): Promise<Answer> {
   const { service, messages, monotonicMs } = api
   const asked = await readJsonBody(api, request, CONSUME_READER, undefined)
   request.caller.need('work', asked.topic, 'topic')
-  const group = await groupFor(api, asked, request.guard)
+  const group = await groupFor(api, asked, request)
   const wish = askedBy(request, asked.topic, asked)
   const startMs = monotonicMs()
   let taken = await service.take(group, wish)

@@ -3,6 +3,7 @@
 
 import type { ConsumeRequest, GroupSettings } from '../../../../client/contract/api/queue.ts'
 import { SekaliError } from '../../../../client/errors.ts'
+import type { Caller } from '../../../front/access/caller.ts'
 import type { Guard } from '../../../front/http/env.ts'
 import type { QueueApi } from '../local/queue-service.ts'
 import type { Group } from '../replicated/group.ts'
@@ -10,6 +11,15 @@ import type { SetUp } from '../replicated/ops.ts'
 import { overlapOf } from '../replicated/overlap.ts'
 
 type Uncounted = Omit<SetUp, 'type' | 'base'>
+
+interface Asker {
+  readonly caller: Caller
+  readonly guard: Guard
+}
+
+export function maySeeGroupOf(topic: string, caller: Caller): boolean {
+  return caller.has('observe') || caller.may('read', topic) || caller.may('work', topic)
+}
 
 async function counted({ backlog }: QueueApi, op: Uncounted): Promise<Omit<SetUp, 'type'>> {
   const { passed, passedDeferred } = await backlog.count({ topic: op.topic, frontier: op.after })
@@ -20,7 +30,7 @@ export async function setUpGroup(
   api: QueueApi,
   asked: Uncounted,
   how: Pick<GroupSettings, 'change_order' | 'create_group'>,
-  guard: Guard,
+  { caller, guard }: Asker,
   isClientGone: () => Promise<boolean>,
 ): Promise<Group> {
   const { service, monotonicMs, publishDeadlineMs } = api
@@ -48,13 +58,13 @@ export async function setUpGroup(
     }
   }
   if (how.create_group === false) throw missing(asked)
-  refuseOverlap(api, asked)
+  refuseOverlap(api, asked, caller)
   return propose(await counted(api, asked))
 }
 
 /** The state machine refuses an overlap, too, but not during an upgrade, and only at the price of a log entry. */
-function refuseOverlap({ service }: QueueApi, op: Uncounted): void {
-  const detail = overlapOf(op, service.machine.groups)
+function refuseOverlap({ service }: QueueApi, op: Uncounted, caller: Caller): void {
+  const detail = overlapOf(op, service.machine.groups, (topic) => maySeeGroupOf(topic, caller))
   if (detail !== null) throw new SekaliError('group_overlaps', detail, { field: 'topic' })
 }
 
@@ -67,12 +77,12 @@ function missing({ topic, group }: Pick<SetUp, 'topic' | 'group'>): SekaliError 
 export async function groupFor(
   api: QueueApi,
   { topic, group, create_group }: ConsumeRequest & { readonly group: string },
-  guard: Guard,
+  { caller, guard }: Asker,
 ): Promise<Group> {
   const known = await api.service.find(topic, group)
   if (known === null && create_group === false) throw missing({ topic, group })
   if (known !== null) return known
   const op = { topic, group, after: 0, settings: {} }
-  refuseOverlap(api, op)
+  refuseOverlap(api, op, caller)
   return api.service.setUp(await counted(api, op), guard)
 }

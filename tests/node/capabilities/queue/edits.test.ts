@@ -1,7 +1,9 @@
 // The edits of a group that repeat no job, and the refusal of those that would.
 
+import { hash } from 'node:crypto'
 import { beforeEach, expect, test } from 'vitest'
 import { patternFault, patternsOverlap } from '../../../../client/contract/api/topic.ts'
+import { readClients } from '../../../../client/contract/files/clients-file.ts'
 import { OVERLAPS_LOG_FORMAT } from '../../../../node/machine/formats/log-format.ts'
 import { TopicPattern } from '../../../../node/util/topic-pattern.ts'
 import { startNode, startNodes } from '../../harness.ts'
@@ -33,6 +35,27 @@ test('a group is not created beside one of its name with an overlapping topic', 
   expect(jobs.node.sequencer.entries).toHaveLength(length)
   await jobs.setUp({ topic: 'pay.refunded' })
   await jobs.setUp({ topic: 'pay.*', group: 'audit' })
+})
+
+test.each([
+  ['PUT', 'groups'],
+  ['POST', 'consume'],
+])('%s /queue/%s names the remedies first, and no topic of others', async (method, route) => {
+  await jobs.setUp({ topic: '*.secret' })
+  const client = { name: 'own', tokens: [{ sha256: hash('sha256', 't') }], work: ['pay.*'] }
+  jobs.node.api.access.replace(readClients(JSON.stringify({ clients: [client] })))
+
+  const { body, text } = await jobs.node.request(`/queue/${route}`, {
+    method,
+    headers: { authorization: 'Bearer t', 'content-type': 'application/json' },
+    body: JSON.stringify({ topic: 'pay.*' }),
+  })
+
+  expect(body.code).toBe('group_overlaps')
+  expect(body.detail).toMatch(
+    /^choose another group name.*sekali queue remove.*PUT \/queue\/groups/,
+  )
+  expect(text).not.toContain('secret')
 })
 
 test('groups that overlap on purpose go on like any other, and a removed one is in no way', async () => {
