@@ -213,7 +213,7 @@ export const queueStatsSchema = z
   .object({
     groups: total,
     ...{ scheduled: total, waiting: total, held: total, retrying: total },
-    ...{ dead: total, done: total, forgotten: total },
+    ...{ dead: total, done: total, discarded: total, forgotten: total },
     oldest_seconds: z.number().nonnegative().nullable().meta({
       description: 'The highest of the groups. Null if no message waits.',
     }),

@@ -221,6 +221,7 @@ function totalsOf(groups: readonly GroupFigures[]): QueueStats {
     retrying: sumOf('retrying'),
     dead: sumOf('dead'),
     done: sumOf('done'),
+    discarded: sumOf('discarded'),
     forgotten: sumOf('forgotten'),
     oldest_seconds: ages.length === 0 ? null : Math.max(...ages),
   }

@@ -5,7 +5,16 @@ import { expect, test } from 'vitest'
 import { readClients } from '../../../../client/contract/files/clients-file.ts'
 import { oneInEachState, startJobs } from './jobs.ts'
 
-const NONE = { scheduled: 0, waiting: 0, held: 0, retrying: 0, dead: 0, done: 0, forgotten: 0 }
+const NONE = {
+  scheduled: 0,
+  waiting: 0,
+  held: 0,
+  retrying: 0,
+  dead: 0,
+  done: 0,
+  discarded: 0,
+  forgotten: 0,
+}
 
 test('a queue without groups has no messages', async () => {
   const jobs = await startJobs()
@@ -21,6 +30,7 @@ test('the totals are the sums over the groups, with the longest wait', async () 
   await oneInEachState(jobs)
   await jobs.setUp({ group: 'audit' })
   await jobs.setUp({ topic: 'empty' })
+  await jobs.send('discard', { id: 'unread' })
   jobs.node.clock.advance(200)
   const { groups } = (await jobs.node.request('/queue/groups')).body
   const sumOf = (name) => [name, groups.reduce((sum, group) => sum + group[name], 0)]
@@ -32,7 +42,7 @@ test('the totals are the sums over the groups, with the longest wait', async () 
     ...Object.fromEntries(Object.keys(NONE).map(sumOf)),
     oldest_seconds: groups[1].oldest_seconds,
   })
-  expect(body).toMatchObject({ scheduled: 2, held: 1, retrying: 1, dead: 1, done: 1 })
+  expect(body).toMatchObject({ scheduled: 2, held: 1, retrying: 1, dead: 1, done: 2, discarded: 1 })
   expect(body.oldest_seconds).toBeGreaterThan(0)
 })
 
