@@ -101,6 +101,7 @@ export class Sekali {
   readonly #publishes: PublishQueue
   readonly #makeId: () => string
   readonly #workers = new Set<Worker>()
+  readonly #recurring = new Set<string>()
 
   /** `ports`: time, random numbers and the network. Tests replace them. */
   constructor(given: SekaliOptions, ports?: Ports) {
@@ -230,6 +231,7 @@ export class Sekali {
     const connection = this.#connection
     const client: RecurClient = {
       connection,
+      recurring: this.#recurring,
       events: (query) => this.events(query),
       // The next round publishes a run again, so the outbox need not keep it.
       publish: (events, signal) =>

@@ -65,6 +65,12 @@ def hour():
     return int(time.time()) // 3_600 * 3_600
 
 
+@pytest.fixture
+def other(nodes):
+    with sekali.Sekali(nodes) as client:
+        yield client
+
+
 def stored(client, topic):
     return list(client.events(topic, consistency="linearizable"))
 
@@ -95,11 +101,11 @@ def test_a_task_catches_up_where_a_thread_has_stopped(client, nodes, topic, hour
     assert caplog.messages == [f"the recurring job tick of {topic} has missed its runs {missed}"]
 
 
-def test_two_threads_store_a_run_once_when_it_is_due_and_then_stop(client, topic, hour):
+def test_two_threads_store_a_run_once_when_it_is_due_and_then_stop(client, other, topic, hour):
     now = hour - 0.01
-    client._runtime.wall = lambda: now
+    client._runtime.wall = other._runtime.wall = lambda: now
     before = set(threading.enumerate())
-    both = [client.topic(topic).recur("tick", {}, cron=HOURLY) for _ in range(2)]
+    both = [each.topic(topic).recur("tick", {}, cron=HOURLY) for each in (client, other)]
     threads = set(threading.enumerate()) - before
     until(lambda: stored(client, f"sekali-recurring.{topic}.tick"))
     assert stored(client, topic) == []
@@ -111,6 +117,38 @@ def test_two_threads_store_a_run_once_when_it_is_due_and_then_stop(client, topic
 
     until(lambda: not any(thread.is_alive() for thread in threads))
     assert [run.event_id for run in stored(client, topic)] == [f"tick/{iso(hour)}"]
+
+
+def test_a_client_runs_a_name_once_until_it_is_stopped():
+    transport = httpx.MockTransport(lambda _: problem(403, "forbidden"))
+    client = sekali.Sekali(NODES[:1], transport=transport)
+
+    def recur(topic, tenant):
+        return client.topic(topic).recur("a", {"tenant": tenant}, cron=HOURLY)
+
+    with client:
+        first = recur("orders", 1)
+        recur("users", 1)
+        with pytest.raises(ValueError, match="the recurring job a of orders already runs"):
+            recur("orders", 2)
+        first.stop()
+        recur("orders", 2)
+        first.stop()
+        with pytest.raises(ValueError, match="already runs"):
+            recur("orders", 3)
+    with client:
+        recur("orders", 3)
+
+
+def test_a_run_that_is_stored_with_another_payload_is_reported(client, topic, hour, caplog):
+    now = hour - 0.01
+    client._runtime.wall = lambda: now
+    client.publish(topic, {"tenant": "a"}, event_id=f"tick/{iso(hour)}")
+    client.topic(topic).recur("tick", {"tenant": "b"}, cron=HOURLY)
+
+    now = hour
+
+    until(lambda: f"tick of {topic} has lost its run tick/{iso(hour)} to" in caplog.text)
 
 
 def test_a_missing_right_is_reported(caplog):

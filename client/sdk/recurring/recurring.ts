@@ -8,6 +8,7 @@ import { SekaliError } from '../../errors.ts'
 import type { EventInput } from '../base/encode.ts'
 import { guarded } from '../base/guarded.ts'
 import { checked, type Rules, text, whole } from '../base/options.ts'
+import type { Published } from '../base/outcome.ts'
 import type { Connection } from '../call/connection.ts'
 import type { EventsQuery } from '../client-options.ts'
 import { type Checkpoint, type Progress, planOf } from './plan.ts'
@@ -46,9 +47,11 @@ export interface RecurringJob {
 /** @internal */
 export interface RecurClient {
   readonly connection: Connection
+  /** The jobs that this client runs, by the topics of their checkpoints. */
+  readonly recurring: Set<string>
   events(query: EventsQuery): AsyncIterable<StoredEvent>
   /** Resolves only when the cluster has the events. */
-  publish(events: readonly EventInput[], signal: AbortSignal): Promise<unknown>
+  publish(events: readonly EventInput[], signal: AbortSignal): Promise<Published[]>
 }
 
 const CATCH_UP_SECONDS = 2 * 86_400
@@ -88,12 +91,18 @@ export class Scheduler implements Recurring {
     this.#schedule = new Schedule(cron, timeZone)
     this.#catchUpMs = 1_000 * catchUpSeconds
     this.#checkpointTopic = checkpointTopicOf(job.event.topic, job.name)
+    if (client.recurring.has(this.#checkpointTopic))
+      throw new RangeError(
+        `${this.#title} already runs in this client; give each payload or schedule its own name`,
+      )
+    client.recurring.add(this.#checkpointTopic)
     const startMs = this.#minuteMs()
     this.#own = { sinceMs: startMs, untilMs: startMs }
     this.#ended = this.#run()
   }
 
   stop(): Promise<void> {
+    if (!this.#stopping.signal.aborted) this.#client.recurring.delete(this.#checkpointTopic)
     this.#stopping.abort(new Error('the recurring job stops'))
     return this.#ended
   }
@@ -127,8 +136,7 @@ export class Scheduler implements Recurring {
       nowMs: this.#minuteMs(),
     })
     const { signal } = this.#stopping
-    const runs = runsMs.map((atMs) => this.#runAt(iso(atMs)))
-    await this.#client.publish(runs, signal)
+    await this.#publishRuns(runsMs)
     this.#own = progress
     this.#isFirst = false
     if (missed)
@@ -145,6 +153,16 @@ export class Scheduler implements Recurring {
     const where = { topic: this.#checkpointTopic, signal: this.#stopping.signal }
     for await (const event of this.#client.events({ ...query, ...where })) return event
     return null
+  }
+
+  async #publishRuns(runsMs: readonly number[]): Promise<void> {
+    const runs = runsMs.map((atMs) => this.#runAt(iso(atMs)))
+    const results = await this.#client.publish(runs, this.#stopping.signal)
+    const lost = results.find(({ conflict }) => conflict)
+    if (lost)
+      this.#warn(
+        `has lost its run ${lost.event_id} to one with another payload; give each payload its own name`,
+      )
   }
 
   /** With `run_at`, an instance whose clock is ahead cannot start a run early. */
@@ -168,10 +186,12 @@ export class Scheduler implements Recurring {
     return Math.floor(this.#client.connection.ports.wallMs() / MINUTE_MS) * MINUTE_MS
   }
 
+  get #title(): string {
+    return `the recurring job ${this.#job.name} of ${this.#job.event.topic}`
+  }
+
   #warn(text: string): void {
-    const { name, event } = this.#job
-    const line = `the recurring job ${name} of ${event.topic} ${text}`
-    guarded('onWarning', () => this.#client.connection.onWarning(line))
+    guarded('onWarning', () => this.#client.connection.onWarning(`${this.#title} ${text}`))
   }
 }
 

@@ -4,6 +4,7 @@ Once a minute, it reads the newest checkpoint, and does what `plan_of` decides. 
 the next round catches up.
 """
 
+import os
 import re
 from collections.abc import Coroutine
 from dataclasses import replace
@@ -54,6 +55,13 @@ class Recurring:
         self._schedule = schedule
         self._catch_up = int(catch_up)
         self._checkpoint_topic = _checkpoint_topic_of(event.topic, name)
+        # A forked child has none of its parent's threads, so it may make the call again.
+        self._key = os.getpid(), self._checkpoint_topic
+        if runtime.recurring.setdefault(self._key, self) is not self:
+            raise ValueError(
+                f"the recurring job {name} of {event.topic} already runs in this client; "
+                "give each payload or schedule its own name"
+            )
         start = self._minute()
         self._own = Progress(start, start)
         self._is_first = True
@@ -66,6 +74,8 @@ class Recurring:
     def stop(self) -> None:
         """This instance publishes no more runs. Closing the client does the same."""
         self._runtime.let_go(self._give_back)
+        if not self._is_stopped:
+            self._runtime.recurring.pop(self._key, None)
         self._is_stopped = True
         self._wake_ups.put(True)
         self._task.cancel()
@@ -92,7 +102,7 @@ class Recurring:
         shared = _checkpoint_of(newest, self._schedule) if newest else None
         now = self._minute()
         plan = plan_of(self._schedule, self._catch_up, self._own, self._is_first, shared, now)
-        await publish(self._router, map(self._run_at, plan.runs), span=self._span)
+        await self._publish_runs(plan.runs)
         self._own, self._is_first = plan.progress, False
         if plan.missed:
             self._warn("has missed its runs from {} to {}".format(*map(_iso, plan.missed)))
@@ -108,6 +118,14 @@ class Recurring:
             if page["events"] or page["next"] is None:
                 return next(iter(page["events"]), None)
             query["after"] = page["next"]
+
+    async def _publish_runs(self, runs: list[int]) -> None:
+        results = await publish(self._router, map(self._run_at, runs), span=self._span)
+        if lost := next((result for result in results if result.conflict), None):
+            self._warn(
+                f"has lost its run {lost.event_id} to one with another payload; "
+                "give each payload its own name"
+            )
 
     def _run_at(self, at: int) -> Event:
         """With `run_at`, an instance whose clock is ahead cannot start a run early."""

@@ -107,6 +107,8 @@ class Runtime(ABC):
 
     def __init__(self) -> None:
         self._holdings: dict[GiveBack, int] = {}
+        self.recurring: dict[tuple[int, str], object] = {}
+        """The jobs that this client runs, by process and by the topic of their checkpoints."""
 
     def hold(self, give_back: GiveBack) -> None:
         """The client holds something in the cluster, which it must give back if it closes."""

@@ -173,6 +173,30 @@ test.for([
   expect(warnings).toContainEqual(expect.stringMatching(warning))
 })
 
+test('a client runs a name once, until it is stopped', async () => {
+  const { sekali } = await open()
+  const recur = (topic, tenant) => sekali.topic(topic).recur('a', { tenant }, { cron: '* * * * *' })
+  const first = recur('orders', 1)
+  await using _ofOtherTopic = recur('users', 1)
+
+  expect(() => recur('orders', 2)).toThrow('the recurring job a of orders already runs')
+  await first.stop()
+  await using _second = recur('orders', 2)
+  await first.stop()
+  expect(() => recur('orders', 3)).toThrow('already runs')
+})
+
+test('a run that is stored with another payload is reported', async () => {
+  const { start, walkTo, sekali, world, zeroMs, warnings } = await open()
+  const id = `tick/${new Date(zeroMs + MINUTE_MS).toISOString()}`
+  await world.drive(sekali.publish({ topic: 'orders', event_id: id, payload: { kind: 'b' } }))
+  await start('* * * * *')
+
+  await walkTo(2)
+
+  expect(warnings).toEqual([expect.stringContaining(`tick of orders has lost its run ${id} to`)])
+})
+
 test('close() ends it, and leaves no timer', async () => {
   const { start, walkTo, runs, world, warnings } = await open()
   const { client } = await start('* * * * *')
