@@ -151,11 +151,39 @@ def test_a_run_that_is_stored_with_another_payload_is_reported(client, topic, ho
     until(lambda: f"tick of {topic} has lost its run tick/{iso(hour)} to" in caplog.text)
 
 
-def test_a_missing_right_is_reported(caplog):
+@pytest.mark.parametrize("method", ["GET", "POST"])
+def test_the_runs_go_on_without_a_right_for_checkpoints(client, nodes, topic, hour, caplog, method):
+    class Forbidding(httpx.HTTPTransport):
+        def handle_request(self, request):
+            text = request.url.query + request.read()
+            if request.method == method and b"sekali-recurring" in text:
+                return problem(403, "forbidden")
+            return super().handle_request(request)
+
+    now = hour - 120 * 60 - 0.01
+    client._runtime.wall = lambda: now
+    earlier = client.topic(topic).recur("tick", {}, cron="* * * * *")
+    until(lambda: stored(client, f"sekali-recurring.{topic}.tick"))
+    earlier.stop()
+
+    with sekali.Sekali(nodes, transport=Forbidding()) as limited:
+        limited._runtime.wall = lambda: now
+        limited.topic(topic).recur("tick", {}, cron="* * * * *")
+        now = hour
+        until(lambda: len(stored(client, topic)) == 121)
+
+    [warning] = caplog.messages
+    assert warning.endswith(f"needs the rights publish and read for sekali-recurring.{topic}.*")
+
+
+def test_a_missing_right_for_the_runs_is_reported(caplog, hour):
     transport = httpx.MockTransport(lambda _: problem(403, "forbidden"))
+    now = hour - 0.01
 
     with sekali.Sekali(NODES[:1], transport=transport) as client:
+        client._runtime.wall = lambda: now
         client.topic("reports").recur("tick", {}, cron=HOURLY)
+        now = hour
 
         until(lambda: "tick of reports cannot publish, and keeps trying: forbidden" in caplog.text)
 

@@ -60,6 +60,8 @@ const RETRY_MS = 1_000
 /** One level of a topic. */
 const NAME = /^[\w-]{1,64}$/
 
+const FORBIDDEN = Symbol('forbidden')
+
 const checkpointSchema = z.object({
   cron: z.string(),
   time_zone: z.string(),
@@ -80,6 +82,7 @@ export class Scheduler implements Recurring {
   readonly #ended: Promise<void>
   #own: Progress
   #isFirst = true
+  #hasWarnedOfRights = false
 
   constructor(client: RecurClient, job: RecurringJob) {
     const options = checked('recur()', job.options ?? {}, RECUR_OPTIONS)
@@ -126,26 +129,44 @@ export class Scheduler implements Recurring {
   /** Returns the time until the next round. */
   async #round(): Promise<number> {
     await this.#job.verdict
-    const newest = await this.#newestCheckpoint()
+    const newest = await this.#unlessForbidden(this.#newestCheckpoint())
     const { missed, runsMs, progress, needsCheckpoint } = planOf({
       schedule: this.#schedule,
       catchUpMs: this.#catchUpMs,
       own: this.#own,
       isFirst: this.#isFirst,
-      shared: newest && checkpointOf(newest, this.#schedule),
+      shared: newest && newest !== FORBIDDEN ? checkpointOf(newest, this.#schedule) : null,
       nowMs: this.#minuteMs(),
     })
-    const { signal } = this.#stopping
     await this.#publishRuns(runsMs)
     this.#own = progress
     this.#isFirst = false
     if (missed)
       this.#warn(`has missed its runs from ${iso(missed.firstMs)} to ${iso(missed.untilMs)}`)
-    if (needsCheckpoint) await this.#client.publish([this.#checkpointAfter(newest)], signal)
+    if (needsCheckpoint && newest !== FORBIDDEN) {
+      const checkpoint = this.#checkpointAfter(newest)
+      await this.#unlessForbidden(this.#client.publish([checkpoint], this.#stopping.signal))
+    }
     return Math.min(
       MINUTE_MS,
       progress.untilMs + MINUTE_MS - this.#client.connection.ports.wallMs(),
     )
+  }
+
+  /** The runs matter more than their checkpoints, so they go on by this instance's own progress. */
+  async #unlessForbidden<T>(call: Promise<T>): Promise<T | typeof FORBIDDEN> {
+    try {
+      return await call
+    } catch (error) {
+      if (!(error instanceof SekaliError && error.code === 'forbidden')) throw error
+      const pattern = `${this.#checkpointTopic.slice(0, -this.#job.name.length)}*`
+      if (!this.#hasWarnedOfRights)
+        this.#warn(
+          `will not catch up after a restart: its token needs the rights publish and read for ${pattern}`,
+        )
+      this.#hasWarnedOfRights = true
+      return FORBIDDEN
+    }
   }
 
   async #newestCheckpoint(): Promise<StoredEvent | null> {

@@ -65,6 +65,7 @@ class Recurring:
         start = self._minute()
         self._own = Progress(start, start)
         self._is_first = True
+        self._has_warned_of_rights = False
         self._is_stopped = False
         self._span = Span(is_cancelled=lambda: self._is_stopped)
         self._wake_ups: Channel[bool] = runtime.channel()
@@ -98,7 +99,7 @@ class Recurring:
 
     async def _round(self) -> float:
         """Returns the seconds until the next round."""
-        newest = await self._newest_checkpoint()
+        may_read, newest = await self._unless_forbidden(self._newest_checkpoint())
         shared = _checkpoint_of(newest, self._schedule) if newest else None
         now = self._minute()
         plan = plan_of(self._schedule, self._catch_up, self._own, self._is_first, shared, now)
@@ -106,9 +107,29 @@ class Recurring:
         self._own, self._is_first = plan.progress, False
         if plan.missed:
             self._warn("has missed its runs from {} to {}".format(*map(_iso, plan.missed)))
-        if plan.needs_checkpoint:
-            await publish(self._router, [self._checkpoint_after(newest)], span=self._span)
+        if plan.needs_checkpoint and may_read:
+            write = publish(self._router, [self._checkpoint_after(newest)], span=self._span)
+            await self._unless_forbidden(write)
         return min(MINUTE, plan.progress.until + MINUTE - self._runtime.wall())
+
+    async def _unless_forbidden[T](self, call: Coroutine[Any, Any, T]) -> tuple[bool, T | None]:
+        """Returns whether the call was allowed, and its result.
+
+        The runs matter more than their checkpoints, so they go on by this instance's own progress.
+        """
+        try:
+            return True, await call
+        except SekaliError as error:
+            if error.code != "forbidden":
+                raise
+        if not self._has_warned_of_rights:
+            pattern = self._checkpoint_topic.removesuffix(self._name) + "*"
+            self._warn(
+                "will not catch up after a restart: "
+                f"its token needs the rights publish and read for {pattern}"
+            )
+        self._has_warned_of_rights = True
+        return False, None
 
     async def _newest_checkpoint(self) -> dict[str, Any] | None:
         cluster = await self._router.cluster_of(self._checkpoint_topic, self._span)

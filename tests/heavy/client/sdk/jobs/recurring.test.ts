@@ -173,6 +173,28 @@ test.for([
   expect(warnings).toContainEqual(expect.stringMatching(warning))
 })
 
+test.for(['read', 'publish'])(
+  'the runs go on without the right to %s checkpoints',
+  async (right) => {
+    const { start, walkTo, jumpTo, runs, network, warnings } = await open()
+    await (await start('* * * * *')).stop()
+    const { through } = network
+    network.through = async (request, ...rest) =>
+      String(right === 'read' ? request.path : request.body).includes(CHECKPOINTS)
+        ? problem({ code: 'forbidden' })
+        : through(request, ...rest)
+    await start('* * * * *')
+
+    await walkTo(2)
+    await jumpTo(120)
+
+    expect(await runs()).toEqual(Array.from({ length: 120 }, (_, at) => at + 1))
+    expect(warnings).toEqual([
+      expect.stringContaining('needs the rights publish and read for sekali-recurring.orders.*'),
+    ])
+  },
+)
+
 test('a client runs a name once, until it is stopped', async () => {
   const { sekali } = await open()
   const recur = (topic, tenant) => sekali.topic(topic).recur('a', { tenant }, { cron: '* * * * *' })
