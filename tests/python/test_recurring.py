@@ -51,6 +51,7 @@ def test_the_plan_of_a_round(case):
         PLANS["catchUpSeconds"],
         Progress(*times(*case["own"])),
         case["isFirst"],
+        case.get("isUnsaved", False),
         case["shared"] and Checkpoint(*times(*case["shared"])),
         *times(case["now"]),
     )

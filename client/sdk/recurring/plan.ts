@@ -30,6 +30,8 @@ export interface Situation {
   /** Before the first round, both of its times are the start of this instance. */
   readonly own: Progress
   readonly isFirst: boolean
+  /** The last checkpoint that this instance tried to write was forbidden. */
+  readonly isUnsaved: boolean
   /** The newest checkpoint. Null if there is none, or if it belongs to another schedule. */
   readonly shared: Checkpoint | null
   /** A whole minute. */
@@ -68,12 +70,14 @@ export function planOf(situation: Situation): Plan {
   }
 }
 
-function resumed({ own, isFirst, shared, nowMs }: Situation): Progress {
+function resumed({ own, isFirst, isUnsaved, shared, nowMs }: Situation): Progress {
   // Its writer began later, and knows nothing of the runs in between.
   if (shared === null || shared.sinceMs > own.untilMs) return own
   const sinceMs = Math.min(own.sinceMs, shared.sinceMs)
   // The clock of its writer is ahead, perhaps by years.
   if (shared.untilMs > nowMs)
     return isFirst ? { sinceMs, untilMs: Math.min(own.untilMs, shared.receivedMs) } : own
-  return { sinceMs, untilMs: isFirst ? shared.untilMs : Math.max(own.untilMs, shared.untilMs) }
+  // A restore puts the checkpoint back, and takes the later runs with it. Their ids make a repeat safe.
+  // But an instance that cannot move the checkpoint would repeat the same runs for ever.
+  return { sinceMs, untilMs: isUnsaved ? Math.max(own.untilMs, shared.untilMs) : shared.untilMs }
 }

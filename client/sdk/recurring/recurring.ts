@@ -82,6 +82,7 @@ export class Scheduler implements Recurring {
   readonly #ended: Promise<void>
   #own: Progress
   #isFirst = true
+  #isUnsaved = false
   #hasWarnedOfRights = false
 
   constructor(client: RecurClient, job: RecurringJob) {
@@ -135,6 +136,7 @@ export class Scheduler implements Recurring {
       catchUpMs: this.#catchUpMs,
       own: this.#own,
       isFirst: this.#isFirst,
+      isUnsaved: this.#isUnsaved,
       shared: newest && newest !== FORBIDDEN ? checkpointOf(newest, this.#schedule) : null,
       nowMs: this.#minuteMs(),
     })
@@ -144,8 +146,8 @@ export class Scheduler implements Recurring {
     if (missed)
       this.#warn(`has missed its runs from ${iso(missed.firstMs)} to ${iso(missed.untilMs)}`)
     if (needsCheckpoint && newest !== FORBIDDEN) {
-      const checkpoint = this.#checkpointAfter(newest)
-      await this.#unlessForbidden(this.#client.publish([checkpoint], this.#stopping.signal))
+      const write = this.#client.publish([this.#checkpointAfter(newest)], this.#stopping.signal)
+      this.#isUnsaved = (await this.#unlessForbidden(write)) === FORBIDDEN
     }
     return Math.min(
       MINUTE_MS,

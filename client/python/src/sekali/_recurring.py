@@ -65,6 +65,7 @@ class Recurring:
         start = self._minute()
         self._own = Progress(start, start)
         self._is_first = True
+        self._is_unsaved = False
         self._has_warned_of_rights = False
         self._is_stopped = False
         self._span = Span(is_cancelled=lambda: self._is_stopped)
@@ -102,14 +103,17 @@ class Recurring:
         may_read, newest = await self._unless_forbidden(self._newest_checkpoint())
         shared = _checkpoint_of(newest, self._schedule) if newest else None
         now = self._minute()
-        plan = plan_of(self._schedule, self._catch_up, self._own, self._is_first, shared, now)
+        plan = plan_of(
+            self._schedule, self._catch_up, self._own, self._is_first, self._is_unsaved, shared, now
+        )
         await self._publish_runs(plan.runs)
         self._own, self._is_first = plan.progress, False
         if plan.missed:
             self._warn("has missed its runs from {} to {}".format(*map(_iso, plan.missed)))
         if plan.needs_checkpoint and may_read:
             write = publish(self._router, [self._checkpoint_after(newest)], span=self._span)
-            await self._unless_forbidden(write)
+            may_write, _ = await self._unless_forbidden(write)
+            self._is_unsaved = not may_write
         return min(MINUTE, plan.progress.until + MINUTE - self._runtime.wall())
 
     async def _unless_forbidden[T](self, call: Coroutine[Any, Any, T]) -> tuple[bool, T | None]:

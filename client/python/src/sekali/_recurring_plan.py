@@ -48,14 +48,16 @@ def plan_of(
     catch_up: int,
     own: Progress,
     is_first: bool,
+    is_unsaved: bool,
     shared: Checkpoint | None,
     now: int,
 ) -> Plan:
     """`shared` is the newest checkpoint if it belongs to this schedule. `now` is a whole minute.
 
     Before the first round, both times of `own` are the start of this instance.
+    With `is_unsaved`, the last checkpoint that it tried to write was forbidden.
     """
-    done = _resumed(own, is_first, shared, now)
+    done = _resumed(own, is_first, is_unsaved, shared, now)
     oldest = now - catch_up
     first = next(schedule.runs(done.until, oldest), None)
     missed = None if first is None else (first, oldest)
@@ -71,7 +73,9 @@ def plan_of(
     return Plan(missed, runs, progress, is_stale or bool(missed or runs))
 
 
-def _resumed(own: Progress, is_first: bool, shared: Checkpoint | None, now: int) -> Progress:
+def _resumed(
+    own: Progress, is_first: bool, is_unsaved: bool, shared: Checkpoint | None, now: int
+) -> Progress:
     # Its writer began later, and knows nothing of the runs in between.
     if shared is None or shared.since > own.until:
         return own
@@ -79,4 +83,6 @@ def _resumed(own: Progress, is_first: bool, shared: Checkpoint | None, now: int)
     # The clock of its writer is ahead, perhaps by years.
     if shared.until > now:
         return Progress(since, min(own.until, shared.received)) if is_first else own
-    return Progress(since, shared.until if is_first else max(own.until, shared.until))
+    # A restore puts the checkpoint back, and takes the later runs with it. Their ids make a repeat
+    # safe. But an instance that cannot move the checkpoint would repeat the same runs for ever.
+    return Progress(since, max(own.until, shared.until) if is_unsaved else shared.until)

@@ -39,6 +39,7 @@ test.for(cases.plans.cases)('$name', (given) => {
     catchUpMs: 1_000 * catchUpSeconds,
     own: progressOf(own),
     isFirst,
+    isUnsaved: given.isUnsaved ?? false,
     shared: shared && { ...progressOf(shared), receivedMs: ms(shared[2]) },
     nowMs: ms(now),
   })
