@@ -189,6 +189,19 @@ def test_a_missing_right_for_the_runs_is_reported(caplog, hour):
         until(lambda: "tick of reports cannot publish, and keeps trying: forbidden" in caplog.text)
 
 
+def test_an_async_client_without_a_loop_names_the_lifespan():
+    transport = httpx.MockTransport(lambda _: problem(403, "forbidden"))
+    client = sekali.AsyncSekali(NODES[:1], transport=transport)
+
+    async def lifespan():
+        async with client:
+            client.topic("reports").recur("tick", {}, cron=HOURLY)
+
+    with pytest.raises(RuntimeError, match="call it in your application's lifespan"):
+        client.topic("reports").recur("tick", {}, cron=HOURLY)
+    asyncio.run(lifespan())
+
+
 @pytest.mark.parametrize(
     ("topic", "name", "options", "text"),
     [

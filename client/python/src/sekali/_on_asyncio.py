@@ -77,6 +77,15 @@ class OnAsyncio(Runtime):
     def isolated(self, work: Work) -> Call:
         return _Call(work)
 
+    def check_background(self, call: str) -> None:
+        try:
+            asyncio.get_running_loop()
+        except RuntimeError:
+            raise RuntimeError(
+                f"{call} of an AsyncSekali needs a running event loop; "
+                "call it in your application's lifespan, or in another coroutine"
+            ) from None
+
     @asynccontextmanager
     async def turn(self) -> AsyncIterator[None]:
         async with self._turn:

@@ -49,6 +49,7 @@ class Recurring:
         self._runtime = runtime = router.runtime
         if runtime.closed:
             raise closed_error()
+        runtime.check_background("recur()")
         self._name = name
         # The program may change its dict later.
         self._event = replace(event, payload=decode(encode(event.payload)))

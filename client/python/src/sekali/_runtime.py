@@ -152,6 +152,9 @@ class Runtime(ABC):
     def isolated(self, work: Work) -> Call:
         """Runs code of the program with no context variable or stale connection of earlier code."""
 
+    def check_background(self, call: str) -> None:  # noqa: B027
+        """Raises if a plain function, named `call`, cannot start work in the background here."""
+
     def turn(self) -> AbstractAsyncContextManager[None]:
         """Surrounds the start of a handler."""
         return nullcontext()
