@@ -18,6 +18,9 @@ const SYNTAX = new RegExp(
   `^${[ITEM, ITEM, `(?:${ITEM}|L)`, ITEM, `(?:${ITEM}|${VALUE}#[1-5])`].map(fieldOf).join(' ')}$`,
 )
 
+/** They are ambiguous: to Intl, BST is Bangladesh, and EST has no summer time. */
+const ABBREVIATION = /^(?!UTC|GMT)[A-Z]{3}$/i
+
 export class Schedule {
   /** In capitals and with single spaces, as checkpoints have it. */
   readonly cron: string
@@ -28,7 +31,7 @@ export class Schedule {
   readonly #hasFixedTimes: boolean
 
   constructor(cron: string, timeZone: string) {
-    if (!/^[A-Z]/.test(timeZone) || !isTimeZone(timeZone))
+    if (!/^[A-Z]/.test(timeZone) || ABBREVIATION.test(timeZone) || !isTimeZone(timeZone))
       throw new RangeError(`${timeZone} is no time zone, such as UTC or Europe/Berlin`)
     const fields = cron.trim().toUpperCase().split(/\s+/)
     this.cron = fields.join(' ').replaceAll('-SUN', '-7')

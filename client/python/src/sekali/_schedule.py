@@ -22,16 +22,21 @@ _ITEMS = _ITEM, _ITEM, f"(?:{_ITEM}|L)", _ITEM, f"(?:{_ITEM}|{_VALUE}#[1-5])"
 # What the libraries of both clients read alike.
 _SYNTAX = re.compile(" ".join(rf"(?:\*|{item}(?:,{item})*)" for item in _ITEMS))
 _VALUES_PER_FIELD = 60, 24, 31, 12, 7
+# They mislead: EST, for one, has no summer time.
+_ABBREVIATION = re.compile("(?!UTC|GMT)[A-Z]{3}", re.IGNORECASE)
 
 
 class Schedule:
     def __init__(self, cron: str, time_zone: str) -> None:
         if not isinstance(cron, str) or not isinstance(time_zone, str):
             raise TypeError("cron and time_zone must each be a str")
+        no_zone = ValueError(f"{time_zone} is no time zone, such as UTC or Europe/Berlin")
+        if _ABBREVIATION.fullmatch(time_zone):
+            raise no_zone
         try:
             self._zone = UTC if time_zone == "UTC" else ZoneInfo(time_zone)
         except ZoneInfoNotFoundError, ValueError, OSError:
-            raise ValueError(f"{time_zone} is no time zone, such as UTC or Europe/Berlin") from None
+            raise no_zone from None
         fields = cron.upper().split()
         self.cron = " ".join(fields).replace("-SUN", "-7")
         self.time_zone = time_zone
