@@ -5,6 +5,9 @@
 
 import { NAME_CODE_POINTS_MAX } from './limits.ts'
 
+/** The first level of the topics in which the clients keep the checkpoints of recurring jobs. */
+export const CHECKPOINTS_LEVEL = 'sekali-recurring'
+
 /** Each publish checks its topic, and most need not be split for that. */
 const PLAIN_TOPIC = /^[\w-]+(?:\.[\w-]+)*$/
 

@@ -13,6 +13,7 @@ import {
   PUSH_TRIES_DEFAULT,
 } from '../../contract/api/push.ts'
 import { type Message, VISIBILITY_SECONDS_MAX } from '../../contract/api/queue.ts'
+import { CHECKPOINTS_LEVEL, topicLevels } from '../../contract/api/topic.ts'
 import { guarded } from '../base/guarded.ts'
 import { checked } from '../base/options.ts'
 import { PayloadJson } from '../base/payload.ts'
@@ -52,6 +53,8 @@ const RATE_PAUSE_SECONDS_MIN = 1
 const JITTER = 0.2
 const GONE = 410
 
+const namesCheckpoints = (topic: string): boolean => topicLevels(topic)[0] === CHECKPOINTS_LEVEL
+
 /** @internal */
 export class Pusher {
   /** It also ends after a 410. */
@@ -83,7 +86,11 @@ export class Pusher {
           onError: (error, message) => onError(error, message && withoutPayload(message)),
         }),
       },
-      handler: (message, context) => this.#deliver(message, context),
+      handler: async (message, context) => {
+        // Checkpoints are the clients' own notes, which a wildcard must not send to a customer.
+        if (namesCheckpoints(message.topic) && !namesCheckpoints(topic)) return
+        await this.#deliver(message, context)
+      },
       payloads: AS_TEXT,
     })
   }

@@ -3,7 +3,7 @@
 
 import { z } from 'zod'
 import type { StoredEvent } from '../../contract/api/event.ts'
-import { topicFault } from '../../contract/api/topic.ts'
+import { CHECKPOINTS_LEVEL, topicFault } from '../../contract/api/topic.ts'
 import { SekaliError } from '../../errors.ts'
 import type { EventInput } from '../base/encode.ts'
 import { guarded } from '../base/guarded.ts'
@@ -222,7 +222,7 @@ export class Scheduler implements Recurring {
 function checkpointTopicOf(topic: string, name: string): string {
   if (typeof name !== 'string' || !NAME.test(name))
     throw new RangeError(`the name ${name} must have 1 to 64 letters, digits, - or _`)
-  const own = `sekali-recurring${topic.startsWith('/') ? '' : '.'}${topic}.${name}`
+  const own = `${CHECKPOINTS_LEVEL}${topic.startsWith('/') ? '' : '.'}${topic}.${name}`
   const fault = topicFault(own)
   if (fault !== null) throw new RangeError(`the topic of the checkpoints, ${own}, ${fault}`)
   return own

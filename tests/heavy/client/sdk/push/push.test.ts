@@ -37,12 +37,17 @@ const refuse = (): never => {
 const hang = ({ request: { signal } }: Sent) =>
   new Promise<never>((_, reject) => signal!.addEventListener('abort', () => reject(signal!.reason)))
 
-function push(scene: Scene, respond: Respond, options: Partial<PushOptions> = {}) {
+function push(
+  scene: Scene,
+  respond: Respond,
+  options: Partial<PushOptions> = {},
+  topic = 'orders',
+) {
   const sent: Sent[] = []
   const errors: unknown[] = []
   const probing: boolean[] = []
   let delivered = 0
-  const pusher = scene.sekali.push('orders', {
+  const pusher = scene.sekali.push(topic, {
     ...{ url, secret: SECRET },
     fetch: async (_, request) => {
       const headers = request.headers as Record<string, string>
@@ -72,6 +77,22 @@ async function until({ world }: Scene, isSo: () => boolean, stepMs = 250): Promi
 
 const gapsSeconds = (sent: readonly Sent[]) =>
   sent.slice(1).map(({ atMs }, place) => Math.floor((atMs - sent[place]!.atMs) / 1_000))
+
+test.for([
+  ['**', 'orders'],
+  ['sekali-recurring.**', 'sekali-recurring.orders.tick'],
+])('of a checkpoint and a run, a push of %s sends only %s', async ([pattern, type]) => {
+  const scene = await openScene()
+  const events = [{ topic: 'sekali-recurring.orders.tick' }, { topic: 'orders' }]
+  await scene.world.drive(scene.sekali.publish(events))
+
+  const { sent, errors, stop } = push(scene, () => status(204), {}, pattern)
+  await until(scene, () => sent.some(({ body }) => JSON.parse(body).type === type))
+  await stop()
+
+  expect(sent).toHaveLength(1)
+  expect(errors).toEqual([])
+})
 
 describe('a request', () => {
   const payload = '{"id":820982911946154509, "big":1e400,"text":"é \\u00e9 😀"}'
