@@ -51,6 +51,7 @@ def test_the_plan_of_a_round(case):
         PLANS["catchUpSeconds"],
         Progress(*times(*case["own"])),
         case["isFirst"],
+        case.get("isUnsaved", False),
         case["shared"] and Checkpoint(*times(*case["shared"])),
         *times(case["now"]),
     )
@@ -63,6 +64,12 @@ def test_the_plan_of_a_round(case):
 @pytest.fixture
 def hour():
     return int(time.time()) // 3_600 * 3_600
+
+
+@pytest.fixture
+def other(nodes):
+    with sekali.Sekali(nodes) as client:
+        yield client
 
 
 def stored(client, topic):
@@ -95,11 +102,11 @@ def test_a_task_catches_up_where_a_thread_has_stopped(client, nodes, topic, hour
     assert caplog.messages == [f"the recurring job tick of {topic} has missed its runs {missed}"]
 
 
-def test_two_threads_store_a_run_once_when_it_is_due_and_then_stop(client, topic, hour):
+def test_two_threads_store_a_run_once_when_it_is_due_and_then_stop(client, other, topic, hour):
     now = hour - 0.01
-    client._runtime.wall = lambda: now
+    client._runtime.wall = other._runtime.wall = lambda: now
     before = set(threading.enumerate())
-    both = [client.topic(topic).recur("tick", {}, cron=HOURLY) for _ in range(2)]
+    both = [each.topic(topic).recur("tick", {}, cron=HOURLY) for each in (client, other)]
     threads = set(threading.enumerate()) - before
     until(lambda: stored(client, f"sekali-recurring.{topic}.tick"))
     assert stored(client, topic) == []
@@ -113,13 +120,86 @@ def test_two_threads_store_a_run_once_when_it_is_due_and_then_stop(client, topic
     assert [run.event_id for run in stored(client, topic)] == [f"tick/{iso(hour)}"]
 
 
-def test_a_missing_right_is_reported(caplog):
+def test_a_client_runs_a_name_once_until_it_is_stopped():
     transport = httpx.MockTransport(lambda _: problem(403, "forbidden"))
+    client = sekali.Sekali(NODES[:1], transport=transport)
+
+    def recur(topic, tenant):
+        return client.topic(topic).recur("a", {"tenant": tenant}, cron=HOURLY)
+
+    with client:
+        first = recur("orders", 1)
+        recur("users", 1)
+        with pytest.raises(ValueError, match="the recurring job a of orders already runs"):
+            recur("orders", 2)
+        first.stop()
+        recur("orders", 2)
+        first.stop()
+        with pytest.raises(ValueError, match="already runs"):
+            recur("orders", 3)
+    with client:
+        recur("orders", 3)
+
+
+def test_a_run_that_is_stored_with_another_payload_is_reported(client, topic, hour, caplog):
+    now = hour - 0.01
+    client._runtime.wall = lambda: now
+    client.publish(topic, {"tenant": "a"}, event_id=f"tick/{iso(hour)}")
+    client.topic(topic).recur("tick", {"tenant": "b"}, cron=HOURLY)
+
+    now = hour
+
+    until(lambda: f"tick of {topic} has lost its run tick/{iso(hour)} to" in caplog.text)
+
+
+@pytest.mark.parametrize("method", ["GET", "POST"])
+def test_the_runs_go_on_without_a_right_for_checkpoints(client, nodes, topic, hour, caplog, method):
+    class Forbidding(httpx.HTTPTransport):
+        def handle_request(self, request):
+            text = request.url.query + request.read()
+            if request.method == method and b"sekali-recurring" in text:
+                return problem(403, "forbidden")
+            return super().handle_request(request)
+
+    now = hour - 120 * 60 - 0.01
+    client._runtime.wall = lambda: now
+    earlier = client.topic(topic).recur("tick", {}, cron="* * * * *")
+    until(lambda: stored(client, f"sekali-recurring.{topic}.tick"))
+    earlier.stop()
+
+    with sekali.Sekali(nodes, transport=Forbidding()) as limited:
+        limited._runtime.wall = lambda: now
+        limited.topic(topic).recur("tick", {}, cron="* * * * *")
+        now = hour
+        until(lambda: len(stored(client, topic)) == 121)
+
+    [warning] = caplog.messages
+    assert warning.endswith(f"needs the rights publish and read for sekali-recurring.{topic}.*")
+
+
+def test_a_missing_right_for_the_runs_is_reported(caplog, hour):
+    transport = httpx.MockTransport(lambda _: problem(403, "forbidden"))
+    now = hour - 0.01
 
     with sekali.Sekali(NODES[:1], transport=transport) as client:
+        client._runtime.wall = lambda: now
         client.topic("reports").recur("tick", {}, cron=HOURLY)
+        now = hour
 
         until(lambda: "tick of reports cannot publish, and keeps trying: forbidden" in caplog.text)
+
+
+def test_an_async_client_without_a_loop_names_the_lifespan():
+    transport = httpx.MockTransport(lambda _: problem(403, "forbidden"))
+    client = sekali.AsyncSekali(NODES[:1], transport=transport)
+
+    async def lifespan():
+        async with client:
+            client.topic("reports").recur("tick", {}, cron=HOURLY)
+
+    with pytest.raises(RuntimeError, match="call it in your application's lifespan"):
+        client.topic("reports").recur("tick", {}, cron=HOURLY)
+    asyncio.run(lifespan())
 
 
 @pytest.mark.parametrize(

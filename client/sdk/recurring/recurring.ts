@@ -3,11 +3,12 @@
 
 import { z } from 'zod'
 import type { StoredEvent } from '../../contract/api/event.ts'
-import { topicFault } from '../../contract/api/topic.ts'
+import { CHECKPOINTS_LEVEL, topicFault } from '../../contract/api/topic.ts'
 import { SekaliError } from '../../errors.ts'
 import type { EventInput } from '../base/encode.ts'
 import { guarded } from '../base/guarded.ts'
 import { checked, type Rules, text, whole } from '../base/options.ts'
+import type { Published } from '../base/outcome.ts'
 import type { Connection } from '../call/connection.ts'
 import type { EventsQuery } from '../client-options.ts'
 import { type Checkpoint, type Progress, planOf } from './plan.ts'
@@ -46,16 +47,22 @@ export interface RecurringJob {
 /** @internal */
 export interface RecurClient {
   readonly connection: Connection
+  /** The jobs that this client runs, by the topics of their checkpoints. */
+  readonly recurring: Set<string>
   events(query: EventsQuery): AsyncIterable<StoredEvent>
   /** Resolves only when the cluster has the events. */
-  publish(events: readonly EventInput[], signal: AbortSignal): Promise<unknown>
+  publish(events: readonly EventInput[], signal: AbortSignal): Promise<Published[]>
 }
 
 const CATCH_UP_SECONDS = 2 * 86_400
 /** After an outage, which the client reports by itself. */
 const RETRY_MS = 1_000
+/** A refusal in each round would look like an outage to the client, and fill the nodes' logs. */
+const FORBIDDEN_RETRY_MS = 3_600_000
 /** One level of a topic. */
 const NAME = /^[\w-]{1,64}$/
+
+const FORBIDDEN = Symbol('forbidden')
 
 const checkpointSchema = z.object({
   cron: z.string(),
@@ -77,6 +84,9 @@ export class Scheduler implements Recurring {
   readonly #ended: Promise<void>
   #own: Progress
   #isFirst = true
+  #isUnsaved = false
+  /** By the monotonic clock. Until then, it leaves the checkpoints alone. */
+  #forbiddenUntilMs = Number.NEGATIVE_INFINITY
 
   constructor(client: RecurClient, job: RecurringJob) {
     const options = checked('recur()', job.options ?? {}, RECUR_OPTIONS)
@@ -88,12 +98,18 @@ export class Scheduler implements Recurring {
     this.#schedule = new Schedule(cron, timeZone)
     this.#catchUpMs = 1_000 * catchUpSeconds
     this.#checkpointTopic = checkpointTopicOf(job.event.topic, job.name)
+    if (client.recurring.has(this.#checkpointTopic))
+      throw new RangeError(
+        `${this.#title} already runs in this client; give each payload or schedule its own name`,
+      )
+    client.recurring.add(this.#checkpointTopic)
     const startMs = this.#minuteMs()
     this.#own = { sinceMs: startMs, untilMs: startMs }
     this.#ended = this.#run()
   }
 
   stop(): Promise<void> {
+    if (!this.#stopping.signal.aborted) this.#client.recurring.delete(this.#checkpointTopic)
     this.#stopping.abort(new Error('the recurring job stops'))
     return this.#ended
   }
@@ -117,27 +133,47 @@ export class Scheduler implements Recurring {
   /** Returns the time until the next round. */
   async #round(): Promise<number> {
     await this.#job.verdict
-    const newest = await this.#newestCheckpoint()
+    const newest = await this.#unlessForbidden(() => this.#newestCheckpoint())
     const { missed, runsMs, progress, needsCheckpoint } = planOf({
       schedule: this.#schedule,
       catchUpMs: this.#catchUpMs,
       own: this.#own,
       isFirst: this.#isFirst,
-      shared: newest && checkpointOf(newest, this.#schedule),
+      isUnsaved: this.#isUnsaved,
+      shared: newest && newest !== FORBIDDEN ? checkpointOf(newest, this.#schedule) : null,
       nowMs: this.#minuteMs(),
     })
-    const { signal } = this.#stopping
-    const runs = runsMs.map((atMs) => this.#runAt(iso(atMs)))
-    await this.#client.publish(runs, signal)
+    await this.#publishRuns(runsMs)
     this.#own = progress
     this.#isFirst = false
     if (missed)
       this.#warn(`has missed its runs from ${iso(missed.firstMs)} to ${iso(missed.untilMs)}`)
-    if (needsCheckpoint) await this.#client.publish([this.#checkpointAfter(newest)], signal)
+    if (needsCheckpoint && newest !== FORBIDDEN) {
+      const write = () =>
+        this.#client.publish([this.#checkpointAfter(newest)], this.#stopping.signal)
+      this.#isUnsaved = (await this.#unlessForbidden(write)) === FORBIDDEN
+    }
     return Math.min(
       MINUTE_MS,
       progress.untilMs + MINUTE_MS - this.#client.connection.ports.wallMs(),
     )
+  }
+
+  /** The runs matter more than their checkpoints, so they go on by this instance's own progress. */
+  async #unlessForbidden<T>(call: () => Promise<T>): Promise<T | typeof FORBIDDEN> {
+    const nowMs = this.#client.connection.ports.monotonicMs()
+    if (nowMs < this.#forbiddenUntilMs) return FORBIDDEN
+    try {
+      return await call()
+    } catch (error) {
+      if (!(error instanceof SekaliError && error.code === 'forbidden')) throw error
+      const pattern = `${this.#checkpointTopic.slice(0, -this.#job.name.length)}*`
+      this.#warn(
+        `will not catch up after a restart: its token needs the rights publish and read for ${pattern}`,
+      )
+      this.#forbiddenUntilMs = nowMs + FORBIDDEN_RETRY_MS
+      return FORBIDDEN
+    }
   }
 
   async #newestCheckpoint(): Promise<StoredEvent | null> {
@@ -145,6 +181,16 @@ export class Scheduler implements Recurring {
     const where = { topic: this.#checkpointTopic, signal: this.#stopping.signal }
     for await (const event of this.#client.events({ ...query, ...where })) return event
     return null
+  }
+
+  async #publishRuns(runsMs: readonly number[]): Promise<void> {
+    const runs = runsMs.map((atMs) => this.#runAt(iso(atMs)))
+    const results = await this.#client.publish(runs, this.#stopping.signal)
+    const lost = results.find(({ conflict }) => conflict)
+    if (lost)
+      this.#warn(
+        `has lost its run ${lost.event_id} to one with another payload; give each payload its own name`,
+      )
   }
 
   /** With `run_at`, an instance whose clock is ahead cannot start a run early. */
@@ -168,10 +214,12 @@ export class Scheduler implements Recurring {
     return Math.floor(this.#client.connection.ports.wallMs() / MINUTE_MS) * MINUTE_MS
   }
 
+  get #title(): string {
+    return `the recurring job ${this.#job.name} of ${this.#job.event.topic}`
+  }
+
   #warn(text: string): void {
-    const { name, event } = this.#job
-    const line = `the recurring job ${name} of ${event.topic} ${text}`
-    guarded('onWarning', () => this.#client.connection.onWarning(line))
+    guarded('onWarning', () => this.#client.connection.onWarning(`${this.#title} ${text}`))
   }
 }
 
@@ -179,7 +227,7 @@ export class Scheduler implements Recurring {
 function checkpointTopicOf(topic: string, name: string): string {
   if (typeof name !== 'string' || !NAME.test(name))
     throw new RangeError(`the name ${name} must have 1 to 64 letters, digits, - or _`)
-  const own = `sekali-recurring${topic.startsWith('/') ? '' : '.'}${topic}.${name}`
+  const own = `${CHECKPOINTS_LEVEL}${topic.startsWith('/') ? '' : '.'}${topic}.${name}`
   const fault = topicFault(own)
   if (fault !== null) throw new RangeError(`the topic of the checkpoints, ${own}, ${fault}`)
   return own

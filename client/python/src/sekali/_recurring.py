@@ -4,10 +4,12 @@ Once a minute, it reads the newest checkpoint, and does what `plan_of` decides. 
 the next round catches up.
 """
 
+import os
 import re
-from collections.abc import Coroutine
+from collections.abc import Awaitable, Callable, Coroutine
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
+from math import inf
 from typing import Any
 
 from ._errors import SekaliError, closed_error, log
@@ -24,6 +26,8 @@ from ._wire import NAME_LENGTH_MAX, decode, encode, seconds_of
 CATCH_UP_SECONDS = 2 * DAY
 # After an outage, which the client reports by itself.
 RETRY_SECONDS = 1
+# A refusal in each round would look like an outage to the client, and fill the nodes' logs.
+FORBIDDEN_RETRY_SECONDS = 3_600
 # One level of a topic.
 _NAME = re.compile(r"[\w-]{1,64}", re.ASCII)
 
@@ -48,15 +52,26 @@ class Recurring:
         self._runtime = runtime = router.runtime
         if runtime.closed:
             raise closed_error()
+        runtime.check_background("recur()")
         self._name = name
         # The program may change its dict later.
         self._event = replace(event, payload=decode(encode(event.payload)))
         self._schedule = schedule
         self._catch_up = int(catch_up)
         self._checkpoint_topic = _checkpoint_topic_of(event.topic, name)
+        # A forked child has none of its parent's threads, so it may make the call again.
+        self._key = os.getpid(), self._checkpoint_topic
+        if runtime.recurring.setdefault(self._key, self) is not self:
+            raise ValueError(
+                f"the recurring job {name} of {event.topic} already runs in this client; "
+                "give each payload or schedule its own name"
+            )
         start = self._minute()
         self._own = Progress(start, start)
         self._is_first = True
+        self._is_unsaved = False
+        # By the monotonic clock. Until then, it leaves the checkpoints alone.
+        self._forbidden_until = -inf
         self._is_stopped = False
         self._span = Span(is_cancelled=lambda: self._is_stopped)
         self._wake_ups: Channel[bool] = runtime.channel()
@@ -66,6 +81,8 @@ class Recurring:
     def stop(self) -> None:
         """This instance publishes no more runs. Closing the client does the same."""
         self._runtime.let_go(self._give_back)
+        if not self._is_stopped:
+            self._runtime.recurring.pop(self._key, None)
         self._is_stopped = True
         self._wake_ups.put(True)
         self._task.cancel()
@@ -88,17 +105,43 @@ class Recurring:
 
     async def _round(self) -> float:
         """Returns the seconds until the next round."""
-        newest = await self._newest_checkpoint()
+        may_read, newest = await self._unless_forbidden(self._newest_checkpoint)
         shared = _checkpoint_of(newest, self._schedule) if newest else None
         now = self._minute()
-        plan = plan_of(self._schedule, self._catch_up, self._own, self._is_first, shared, now)
-        await publish(self._router, map(self._run_at, plan.runs), span=self._span)
+        plan = plan_of(
+            self._schedule, self._catch_up, self._own, self._is_first, self._is_unsaved, shared, now
+        )
+        await self._publish_runs(plan.runs)
         self._own, self._is_first = plan.progress, False
         if plan.missed:
             self._warn("has missed its runs from {} to {}".format(*map(_iso, plan.missed)))
-        if plan.needs_checkpoint:
-            await publish(self._router, [self._checkpoint_after(newest)], span=self._span)
+        if plan.needs_checkpoint and may_read:
+            may_write, _ = await self._unless_forbidden(
+                lambda: publish(self._router, [self._checkpoint_after(newest)], span=self._span)
+            )
+            self._is_unsaved = not may_write
         return min(MINUTE, plan.progress.until + MINUTE - self._runtime.wall())
+
+    async def _unless_forbidden[T](self, call: Callable[[], Awaitable[T]]) -> tuple[bool, T | None]:
+        """Returns whether the call was allowed, and its result.
+
+        The runs matter more than their checkpoints, so they go on by this instance's own progress.
+        """
+        now = self._runtime.monotonic()
+        if now < self._forbidden_until:
+            return False, None
+        try:
+            return True, await call()
+        except SekaliError as error:
+            if error.code != "forbidden":
+                raise
+        pattern = self._checkpoint_topic.removesuffix(self._name) + "*"
+        self._warn(
+            "will not catch up after a restart: "
+            f"its token needs the rights publish and read for {pattern}"
+        )
+        self._forbidden_until = now + FORBIDDEN_RETRY_SECONDS
+        return False, None
 
     async def _newest_checkpoint(self) -> dict[str, Any] | None:
         cluster = await self._router.cluster_of(self._checkpoint_topic, self._span)
@@ -108,6 +151,14 @@ class Recurring:
             if page["events"] or page["next"] is None:
                 return next(iter(page["events"]), None)
             query["after"] = page["next"]
+
+    async def _publish_runs(self, runs: list[int]) -> None:
+        results = await publish(self._router, map(self._run_at, runs), span=self._span)
+        if lost := next((result for result in results if result.conflict), None):
+            self._warn(
+                f"has lost its run {lost.event_id} to one with another payload; "
+                "give each payload its own name"
+            )
 
     def _run_at(self, at: int) -> Event:
         """With `run_at`, an instance whose clock is ahead cannot start a run early."""

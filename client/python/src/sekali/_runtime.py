@@ -107,6 +107,8 @@ class Runtime(ABC):
 
     def __init__(self) -> None:
         self._holdings: dict[GiveBack, int] = {}
+        self.recurring: dict[tuple[int, str], object] = {}
+        """The jobs that this client runs, by process and by the topic of their checkpoints."""
 
     def hold(self, give_back: GiveBack) -> None:
         """The client holds something in the cluster, which it must give back if it closes."""
@@ -149,6 +151,9 @@ class Runtime(ABC):
     @abstractmethod
     def isolated(self, work: Work) -> Call:
         """Runs code of the program with no context variable or stale connection of earlier code."""
+
+    def check_background(self, call: str) -> None:  # noqa: B027
+        """Raises if a plain function, named `call`, cannot start work in the background here."""
 
     def turn(self) -> AbstractAsyncContextManager[None]:
         """Surrounds the start of a handler."""
