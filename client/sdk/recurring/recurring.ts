@@ -57,6 +57,8 @@ export interface RecurClient {
 const CATCH_UP_SECONDS = 2 * 86_400
 /** After an outage, which the client reports by itself. */
 const RETRY_MS = 1_000
+/** A refusal in each round would look like an outage to the client, and fill the nodes' logs. */
+const FORBIDDEN_RETRY_MS = 3_600_000
 /** One level of a topic. */
 const NAME = /^[\w-]{1,64}$/
 
@@ -83,7 +85,8 @@ export class Scheduler implements Recurring {
   #own: Progress
   #isFirst = true
   #isUnsaved = false
-  #hasWarnedOfRights = false
+  /** By the monotonic clock. Until then, it leaves the checkpoints alone. */
+  #forbiddenUntilMs = Number.NEGATIVE_INFINITY
 
   constructor(client: RecurClient, job: RecurringJob) {
     const options = checked('recur()', job.options ?? {}, RECUR_OPTIONS)
@@ -130,7 +133,7 @@ export class Scheduler implements Recurring {
   /** Returns the time until the next round. */
   async #round(): Promise<number> {
     await this.#job.verdict
-    const newest = await this.#unlessForbidden(this.#newestCheckpoint())
+    const newest = await this.#unlessForbidden(() => this.#newestCheckpoint())
     const { missed, runsMs, progress, needsCheckpoint } = planOf({
       schedule: this.#schedule,
       catchUpMs: this.#catchUpMs,
@@ -146,7 +149,8 @@ export class Scheduler implements Recurring {
     if (missed)
       this.#warn(`has missed its runs from ${iso(missed.firstMs)} to ${iso(missed.untilMs)}`)
     if (needsCheckpoint && newest !== FORBIDDEN) {
-      const write = this.#client.publish([this.#checkpointAfter(newest)], this.#stopping.signal)
+      const write = () =>
+        this.#client.publish([this.#checkpointAfter(newest)], this.#stopping.signal)
       this.#isUnsaved = (await this.#unlessForbidden(write)) === FORBIDDEN
     }
     return Math.min(
@@ -156,17 +160,18 @@ export class Scheduler implements Recurring {
   }
 
   /** The runs matter more than their checkpoints, so they go on by this instance's own progress. */
-  async #unlessForbidden<T>(call: Promise<T>): Promise<T | typeof FORBIDDEN> {
+  async #unlessForbidden<T>(call: () => Promise<T>): Promise<T | typeof FORBIDDEN> {
+    const nowMs = this.#client.connection.ports.monotonicMs()
+    if (nowMs < this.#forbiddenUntilMs) return FORBIDDEN
     try {
-      return await call
+      return await call()
     } catch (error) {
       if (!(error instanceof SekaliError && error.code === 'forbidden')) throw error
       const pattern = `${this.#checkpointTopic.slice(0, -this.#job.name.length)}*`
-      if (!this.#hasWarnedOfRights)
-        this.#warn(
-          `will not catch up after a restart: its token needs the rights publish and read for ${pattern}`,
-        )
-      this.#hasWarnedOfRights = true
+      this.#warn(
+        `will not catch up after a restart: its token needs the rights publish and read for ${pattern}`,
+      )
+      this.#forbiddenUntilMs = nowMs + FORBIDDEN_RETRY_MS
       return FORBIDDEN
     }
   }

@@ -6,9 +6,10 @@ the next round catches up.
 
 import os
 import re
-from collections.abc import Coroutine
+from collections.abc import Awaitable, Callable, Coroutine
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
+from math import inf
 from typing import Any
 
 from ._errors import SekaliError, closed_error, log
@@ -25,6 +26,8 @@ from ._wire import NAME_LENGTH_MAX, decode, encode, seconds_of
 CATCH_UP_SECONDS = 2 * DAY
 # After an outage, which the client reports by itself.
 RETRY_SECONDS = 1
+# A refusal in each round would look like an outage to the client, and fill the nodes' logs.
+FORBIDDEN_RETRY_SECONDS = 3_600
 # One level of a topic.
 _NAME = re.compile(r"[\w-]{1,64}", re.ASCII)
 
@@ -67,7 +70,8 @@ class Recurring:
         self._own = Progress(start, start)
         self._is_first = True
         self._is_unsaved = False
-        self._has_warned_of_rights = False
+        # By the monotonic clock. Until then, it leaves the checkpoints alone.
+        self._forbidden_until = -inf
         self._is_stopped = False
         self._span = Span(is_cancelled=lambda: self._is_stopped)
         self._wake_ups: Channel[bool] = runtime.channel()
@@ -101,7 +105,7 @@ class Recurring:
 
     async def _round(self) -> float:
         """Returns the seconds until the next round."""
-        may_read, newest = await self._unless_forbidden(self._newest_checkpoint())
+        may_read, newest = await self._unless_forbidden(self._newest_checkpoint)
         shared = _checkpoint_of(newest, self._schedule) if newest else None
         now = self._minute()
         plan = plan_of(
@@ -112,28 +116,31 @@ class Recurring:
         if plan.missed:
             self._warn("has missed its runs from {} to {}".format(*map(_iso, plan.missed)))
         if plan.needs_checkpoint and may_read:
-            write = publish(self._router, [self._checkpoint_after(newest)], span=self._span)
-            may_write, _ = await self._unless_forbidden(write)
+            may_write, _ = await self._unless_forbidden(
+                lambda: publish(self._router, [self._checkpoint_after(newest)], span=self._span)
+            )
             self._is_unsaved = not may_write
         return min(MINUTE, plan.progress.until + MINUTE - self._runtime.wall())
 
-    async def _unless_forbidden[T](self, call: Coroutine[Any, Any, T]) -> tuple[bool, T | None]:
+    async def _unless_forbidden[T](self, call: Callable[[], Awaitable[T]]) -> tuple[bool, T | None]:
         """Returns whether the call was allowed, and its result.
 
         The runs matter more than their checkpoints, so they go on by this instance's own progress.
         """
+        now = self._runtime.monotonic()
+        if now < self._forbidden_until:
+            return False, None
         try:
-            return True, await call
+            return True, await call()
         except SekaliError as error:
             if error.code != "forbidden":
                 raise
-        if not self._has_warned_of_rights:
-            pattern = self._checkpoint_topic.removesuffix(self._name) + "*"
-            self._warn(
-                "will not catch up after a restart: "
-                f"its token needs the rights publish and read for {pattern}"
-            )
-        self._has_warned_of_rights = True
+        pattern = self._checkpoint_topic.removesuffix(self._name) + "*"
+        self._warn(
+            "will not catch up after a restart: "
+            f"its token needs the rights publish and read for {pattern}"
+        )
+        self._forbidden_until = now + FORBIDDEN_RETRY_SECONDS
         return False, None
 
     async def _newest_checkpoint(self) -> dict[str, Any] | None:

@@ -176,7 +176,7 @@ test.for([
 test.for(['read', 'publish'])(
   'the runs go on without the right to %s checkpoints',
   async (right) => {
-    const { start, walkTo, jumpTo, runs, network, warnings } = await open()
+    const { start, walkTo, jumpTo, pass, runs, network, warnings } = await open()
     await (await start('* * * * *')).stop()
     const { through } = network
     network.through = async (request, ...rest) =>
@@ -184,26 +184,30 @@ test.for(['read', 'publish'])(
         ? problem({ code: 'forbidden' })
         : through(request, ...rest)
     await start('* * * * *')
+    await pass(5_000) // The client pauses before it takes a refusal as final.
 
     await walkTo(2)
     await jumpTo(120)
 
     expect(await runs()).toEqual(Array.from({ length: 120 }, (_, at) => at + 1))
-    expect(warnings).toEqual([
-      expect.stringContaining('needs the rights publish and read for sekali-recurring.orders.*'),
-    ])
+    const warning = expect.stringContaining(
+      'needs the rights publish and read for sekali-recurring.orders.*',
+    )
+    expect(warnings).toEqual([warning, warning])
   },
 )
 
 test('a client runs a name once, until it is stopped', async () => {
-  const { sekali } = await open()
+  const { sekali, settle } = await open()
   const recur = (topic, tenant) => sekali.topic(topic).recur('a', { tenant }, { cron: '* * * * *' })
   const first = recur('orders', 1)
   await using _ofOtherTopic = recur('users', 1)
+  await settle()
 
   expect(() => recur('orders', 2)).toThrow('the recurring job a of orders already runs')
   await first.stop()
   await using _second = recur('orders', 2)
+  await settle()
   await first.stop()
   expect(() => recur('orders', 3)).toThrow('already runs')
 })
