@@ -176,7 +176,7 @@ test.for([
 test.for(['read', 'publish'])(
   'the runs go on without the right to %s checkpoints',
   async (right) => {
-    const { start, walkTo, jumpTo, runs, network, warnings } = await open()
+    const { start, walkTo, jumpTo, pass, runs, network, warnings } = await open()
     await (await start('* * * * *')).stop()
     const { through } = network
     network.through = async (request, ...rest) =>
@@ -184,6 +184,7 @@ test.for(['read', 'publish'])(
         ? problem({ code: 'forbidden' })
         : through(request, ...rest)
     await start('* * * * *')
+    await pass(5_000) // The client pauses before it takes a refusal as final.
 
     await walkTo(2)
     await jumpTo(120)
