@@ -7,6 +7,7 @@ x-environment: &environment
   NEW_CLUSTER: 'off'
   OPEN_ACCESS: 'off'
   CLIENTS_FILE: /production/clients.json
+  HOOKS_FILE: /production/hooks.json
 
 services:
   n1:

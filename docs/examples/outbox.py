@@ -36,6 +36,8 @@ def publishing(event: sekali.Event) -> Statement:
     if (delay := fields.pop("delay_sec")) is not None:
         span = delay if isinstance(delay, timedelta) else timedelta(seconds=delay)
         fields["run_at"] = datetime.now(UTC) + span
+        if fields["timestamp"] is None:
+            fields["key_from"] = "content"  # This time must not become part of the job's key.
     text = json.dumps(fields, default=lambda moment: moment.isoformat())
     return "INSERT INTO outbox (event) VALUES (%s)", [text]
 
