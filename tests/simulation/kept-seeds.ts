@@ -36,6 +36,13 @@ export function runKept(kept: KeptSeed): Promise<SeedResult> {
 
 export const KEPT_SEEDS: readonly KeptSeed[] = [
   {
+    seed: 1,
+    seconds: 10,
+    scenario: 'old-store',
+    story: 'A store from before the checksums gets them.',
+  },
+  { seed: 5, seconds: 10, scenario: 'members', story: 'A new node loses its directory early.' },
+  {
     seed: 2,
     seconds: 10,
     scenario: 'two-voters',

@@ -342,7 +342,8 @@ const FAULTS = {
   'have an old store': (cluster, random) => {
     const node = cluster.anyNode()
     node.crash('power')
-    node.storeDisk.becomeOld()
+    // Such a store has neither runs of ids nor columns.
+    if (!cluster.plan.packs && !cluster.plan.logs) node.storeDisk.becomeOld()
     cluster.startSoon(node, upTo(random, 10 * MS, 1 * SECOND))
   },
   'lose the store, then the power': (cluster, random) => {

@@ -23,6 +23,7 @@ import type {
   Verifier,
 } from '../../../node/leveldb/sorted-store.ts'
 import { StoreDamagedError } from '../../../node/leveldb/store-errors.ts'
+import { PACKED_KEY } from '../../../node/machine/formats/keys.ts'
 import type { Stream } from './stream.ts'
 
 interface Change {
@@ -224,7 +225,9 @@ export class SimStoreDisk {
     const format = FORMAT_MARK.toString()
     if (this.#now.get(CONVERTED_MARK.toString()) !== undefined || this.isDamaged) return
     const isEmptyOrOld = (this.#now.get(format)?.length ?? 0) <= 1
-    if (isEmptyOrOld || this.hasPacks) return
+    // No release without checksums has packed. A start raises the format of the store again.
+    if (isEmptyOrOld || this.#now.get(Buffer.from(PACKED_KEY).toString('latin1')) !== undefined)
+      return
     const old = [...this.#now.entries()].map(
       ([key, value]) => [key, value.subarray(0, value.length - 4)] as const,
     )
