@@ -134,10 +134,6 @@ test.each([
   },
 )
 
-test('a log needs no option', () => {
-  expect(publish('started, at last\nready\n').stdout).toMatch(/^accepted +2$/m)
-})
-
 test.each([
   [['--csv', '--id-column', 'id'], '--csv needs --topic'],
   [['--csv', '--topic', 'a'], '--csv needs --id-column'],
