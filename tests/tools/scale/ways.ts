@@ -74,7 +74,7 @@ export const WAYS = {
     `/v1/lines?dedup=line&topic=${topicOf(records)}`,
     textOf(records),
   ]),
-  file: shipping(['publish']),
+  file: shipping(['publish', '--lines']),
   ship: shipping(['ship', '--once']),
   'parsed-file': shipping(['publish', '--parse', '--lines']),
 }
