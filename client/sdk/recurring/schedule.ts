@@ -12,11 +12,18 @@ const DAY_MS = 86_400_000
 
 const VALUE = '(?:\\d{1,2}|[A-Z]{3})'
 const ITEM = `(?:${VALUE}|(?:\\*|${VALUE}-${VALUE})/\\d{1,2}|${VALUE}-${VALUE})`
-const fieldOf = (item: string): string => `(?:\\*|${item}(?:,${item})*)`
+const PLAIN = new RegExp(`^${ITEM}$`)
+const DAY = new RegExp(`^(?:${ITEM}|L)$`)
+const WEEKDAY = new RegExp(`^(?:${ITEM}|${VALUE}#[1-5])$`)
+const ITEMS_OF_FIELDS = [PLAIN, PLAIN, DAY, PLAIN, WEEKDAY]
+
 /** What the libraries of both clients read alike. */
-const SYNTAX = new RegExp(
-  `^${[ITEM, ITEM, `(?:${ITEM}|L)`, ITEM, `(?:${ITEM}|${VALUE}#[1-5])`].map(fieldOf).join(' ')}$`,
-)
+function hasSharedSyntax(expression: string): boolean {
+  const fields = expression.split(' ')
+  const isValid = (field: string, place: number): boolean =>
+    field === '*' || field.split(',').every((item) => ITEMS_OF_FIELDS[place]!.test(item))
+  return fields.length === ITEMS_OF_FIELDS.length && fields.every(isValid)
+}
 
 /** They are ambiguous: to Intl, BST is Bangladesh, and EST has no summer time. */
 const ABBREVIATION = /^(?!UTC|GMT)[A-Z]{3}$/i
@@ -74,7 +81,7 @@ export class Schedule {
 
 function readingsOf(cron: string): Cron {
   const wrong = (why: string): RangeError => new RangeError(`cron "${cron}" ${why}`)
-  if (!SYNTAX.test(cron))
+  if (!hasSharedSyntax(cron))
     throw wrong('must have five fields: minute, hour, day, month and weekday, as in "0 9 * * 1-5"')
   const [, , day, , weekday] = cron.split(' ')
   // Some crons then want both to match, and others either.

@@ -536,7 +536,7 @@ export function stateMachineContract(name: string, makeWorld: () => Promise<Stor
 
         expect(String(Buffer.from(event!))).toBe(
           '{"position":1,"topic":"a.b","event_id":"1","timestamp":"1970-01-01T00:00:01.000Z",' +
-            '"source":"","payload":{"n":1},"received_at":"1970-01-01T00:00:01.000Z"}',
+            '"source":"","payload":{"n":1},"received_at":"1970-01-01T00:00:01.000Z","key_from":"content"}',
         )
         expect(await eventAt(machine, 'a.b', '2')).toBeNull()
       })

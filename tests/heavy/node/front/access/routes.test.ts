@@ -42,7 +42,12 @@ async function restrictedNode(): Promise<TestNode> {
 }
 
 /** Their examples name nothing that a right could be missing for: a token that nobody holds is of no resource. */
-const NAMES_NOTHING: readonly string[] = ['POST /locks/renew', 'POST /purge', 'POST /queue/extend']
+const NAMES_NOTHING: readonly string[] = [
+  'POST /locks/renew',
+  'POST /queue/legacy_results',
+  'POST /purge',
+  'POST /queue/extend',
+]
 
 /** Any one of these is enough. */
 const TAKES_EITHER = {

@@ -41,7 +41,7 @@ const WITH_NAMES = CASES.filter(({ route, operation: { path, query, body = {} } 
     z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any' }),
   )
   // A static page shows the refusal that its own requests get.
-  const readsNothing = /^(OPTIONS|GET \/(explore|jobs)$)/.test(route)
+  const readsNothing = /^(OPTIONS|GET \/(explore|jobs)$|POST \/queue\/legacy_results$)/.test(route)
   return NAME_FIELDS.test(JSON.stringify(shapes)) && !readsNothing
 })
 

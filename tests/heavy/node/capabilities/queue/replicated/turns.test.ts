@@ -172,6 +172,7 @@ class Story {
     this.go({ type: 'discard', every: 1 })
     while (this.jobs.length > 0) this.go({ type: 'end', which: 0, mode: 'ack' })
     const keys = this.queue.store.of('it').entries()
-    expect(keys.filter(([key]) => !/^g|^t\d+ -$/.test(key))).toEqual([])
+    // The group remembers its discards.
+    expect(keys.filter(([key]) => !/^g|^c\d|^t\d+ -$/.test(key))).toEqual([])
   }
 }
