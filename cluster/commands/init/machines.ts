@@ -93,7 +93,7 @@ export const urlOf = ({ address }: Pick<Machine, 'address'>): string => `https:/
 /** Replaces the lines of these variables, or adds them, and keeps all others. */
 export function withValues(text: string, values: Readonly<Record<string, string>>): string {
   return Object.entries(values).reduce((changed, [name, value]) => {
-    const line = new RegExp(`^(\\s*(?:export )?)${name}=.*`, 'gm')
+    const line = new RegExp(`^([ \\t]*(?:export )?)${name}=.*`, 'gm')
     if (changed.search(line) === -1) return `${changed.trimEnd()}\n${name}=${value}\n`
     return changed.replaceAll(line, (_, start: string) => `${start}${name}=${value}`)
   }, text)
