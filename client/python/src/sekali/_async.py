@@ -1,6 +1,5 @@
 """The client for asyncio."""
 
-import math
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
 from contextlib import asynccontextmanager
 from datetime import datetime, timedelta
@@ -21,7 +20,6 @@ from ._read import EventsOptions, Follower, FollowOptions, Reader
 from ._results import Results
 from ._router import Router
 from ._settings import ATTEMPT_SECONDS, TIMEOUT_SECONDS, Nodes, Settings
-from ._span import Span
 from ._token import TokenSource
 from ._topic import AsyncTopic
 from ._work import Worker
@@ -45,8 +43,6 @@ class AsyncSekali:
         self._runtime = OnAsyncio(verify, transport)
         self._router = Router(self._runtime, settings)
         self.queue = AsyncQueue(self._router)
-        self._timeout = settings.timeout
-        self._published_at = -math.inf
 
     async def publish(
         self,
@@ -77,14 +73,7 @@ class AsyncSekali:
         self, events: Iterable[Event], *, if_held: Lock | None = None
     ) -> list[Published]:
         """Stores a batch, and returns its results in order."""
-        now = self._runtime.monotonic
-        called_at = now()
-        async with self._runtime.publishes:
-            # The wait behind other publishes counts only while they do not succeed.
-            waited = now() - max(called_at, self._published_at)
-            results = await publish(self._router, events, if_held, Span(self._timeout - waited))
-            self._published_at = now()
-            return results
+        return await publish(self._router, events, if_held)
 
     async def get(self, topic: str, event_id: str) -> StoredEvent | None:
         """Returns the event, or None if it was never stored or is forgotten."""

@@ -42,6 +42,7 @@ LOOK_AHEAD_SECONDS_MAX = 3
 Fields = dict[str, Any]
 # It is called for each attempt, with the seconds that the node may wait.
 PerAttempt = Callable[[float], Fields]
+Body = Callable[[float], Fields | bytes]
 
 
 @dataclass
@@ -56,10 +57,10 @@ class Reply:
 @dataclass
 class _Call:
     route: str
-    body: bytes | PerAttempt | None
+    body: bytes | Body | None
     query: Fields | PerAttempt
     wait: float
-    final: str | None
+    final: tuple[str, ...]
     span: Span
     outages: Outages
     attempts: Attempts
@@ -98,16 +99,17 @@ class Cluster:
     async def call(
         self,
         route: str,
-        body: Fields | bytes | PerAttempt | None = None,
+        body: Fields | bytes | Body | None = None,
         *,
         query: Fields | PerAttempt | None = None,
         wait: float = 0,
-        final: str | None = None,
+        final: tuple[str, ...] = (),
         span: Span = USUAL,
+        attempts: Attempts | None = None,
     ) -> Reply:
         """`wait` is the seconds that the node may hold a long poll, except after a timeout.
 
-        `final` is the code of a retryable refusal that ends this call all the same.
+        `final` has the codes of retryable refusals that end this call all the same.
         """
         began = self.runtime.monotonic()
         timeout = self.settings.timeout if span.timeout is None else span.timeout
@@ -119,7 +121,7 @@ class Cluster:
             final,
             span,
             span.outages or self._outages,
-            Attempts(len(self.nodes.urls), has_deadline=timeout < math.inf),
+            attempts or self.new_attempts(timeout),
             began,
             began + wait + timeout,
             self.runtime.life,
@@ -130,6 +132,12 @@ class Cluster:
             return reply
         finally:
             call.outages.ended(call.attempts)
+
+    def new_attempts(self, timeout: float, in_doubt: bool = False) -> Attempts:
+        """For a caller that watches its call, or whose earlier request may have had an effect."""
+        attempts = Attempts(len(self.nodes.urls), has_deadline=timeout < math.inf)
+        attempts.in_doubt = in_doubt
+        return attempts
 
     def note_response(self, url: str, headers: httpx.Headers) -> None:
         """Tokens and positions mean something else in another shard, so a list must not mix."""
@@ -157,7 +165,8 @@ class Cluster:
         if attempts.last is not None and not call.repeats:
             await self._pause(call, attempts.pause(node, now(), self.runtime.random()))
         wait = 0 if attempts.has_timed_out else call.wait
-        content = encode(call.body(wait)) if callable(call.body) else call.body
+        given = call.body(wait) if callable(call.body) else call.body
+        content = encode(given) if isinstance(given, dict) else given
         query = call.query(wait) if callable(call.query) else call.query
         factor = attempts.time_factor(node, len(content or b""))
         limit = self.settings.attempt_timeout * factor
@@ -209,7 +218,7 @@ class Cluster:
             await self._foreign(call, node, error, factor)
         elif meaning_of(error) == "refused":
             await self._refused(call, node, error, request.token)
-        elif meaning_of(error) == "outage" and error.code != call.final:
+        elif meaning_of(error) == "outage" and error.code not in call.final:
             await self._failed(call, node, error, factor)
         else:
             if "sekali-position" in failed.headers:

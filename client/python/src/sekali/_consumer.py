@@ -3,20 +3,22 @@
 import os
 import threading
 from asyncio import CancelledError
-from collections.abc import Coroutine
+from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from typing import Any
 
+from ._acks import Acks, Send
+from ._cluster import Cluster, Fields, Reply
 from ._errors import SekaliError
 from ._job import Job
 from ._lease import Keeper, Lease, stopwatch
 from ._membership import Membership
-from ._message import message_of
 from ._models import new_id
 from ._reporter import Reporter
 from ._router import Router
 from ._runtime import Channel
-from ._slots import Slots
+from ._sharing import SharedRequest, half_of
+from ._slots import Refills, Slots
 from ._work_options import WorkSettings
 
 # A node that hangs is noticed only after it, and an idle thread needs this long to stop.
@@ -34,34 +36,38 @@ class Consumer:
         settings: WorkSettings,
         reporter: Reporter,
         slots: Slots,
+        arrivals: Channel[Job | None],
+        is_alone: bool,
     ) -> None:
+        """Unless it `is_alone`, other consumers share its slots, and it must wait for its turn."""
         self._runtime = router.runtime
         self._topic = topic
         self._settings = settings
         self._membership = Membership(router, topic, settings, reporter)
+        self._acks = Acks(router, self._membership, self._take_with)
         self._slots = slots
+        self._arrivals = arrivals
+        self._is_alone = is_alone
+        self._take_max = half_of(settings.concurrency) if is_alone else settings.concurrency
+        self._refills = Refills(slots, self._take_max)
         self._held: dict[Keeper, set[Job]] = {}
         self._lock = threading.Lock()
-        self._surplus: set[Job] = set()
-        # The last poll that can take messages, until they are held.
-        self._wanted: dict[str, Any] | None = None
+        # The requests that can take messages, by their attempt id, until those are held.
+        self._wanted: dict[str, Fields] = {}
 
-    async def run(self, arrivals: Channel[Job | None], is_alone: bool) -> None:
+    async def run(self) -> None:
         if not self._settings.is_stopping():
             await self._membership.join()
         while not self._settings.is_stopping():
-            free = await self._slots.claim(self)
-            jobs = await self._take(free, WORK_POLL_SECONDS if is_alone else 0)
-            self._wanted = None
+            free = min(await self._slots.claim(self), self._take_max)
+            jobs = await self._poll(free, WORK_POLL_SECONDS if self._is_alone else 0)
             fitting = self._slots.enter(self, len(jobs))
-            self._surplus = set(jobs[fitting:])
-            for job in jobs[:fitting]:
-                arrivals.put(job)
+            self._start(jobs[:fitting])
             for job in jobs[fitting:]:
                 await job.release()
             # A long poll would keep its slots from the other topics, so this one takes nothing.
-            if len(jobs) < free and not is_alone:
-                await self._take(0, WORK_POLL_SECONDS)
+            if len(jobs) < free and not self._is_alone:
+                await self._poll(0, WORK_POLL_SECONDS)
 
     @property
     def is_empty(self) -> bool:
@@ -74,35 +80,72 @@ class Consumer:
 
     def give_back(self) -> list[Coroutine[Any, Any, None]]:
         """The client closes."""
-        works = [] if (wanted := self._wanted) is None else [self._membership.withdraw(wanted)]
+        works = [self._membership.withdraw(wanted) for wanted in self._wanted.copy().values()]
         for keeper in list(self._held):
             keeper.lose("the client was closed")
             works.append(self._membership.give_back(keeper.lease))
         return works
 
-    async def _take(self, free: int, wait: int) -> list[Job]:
+    async def _poll(self, free: int, wait: int) -> list[Job]:
         if self._settings.is_stopping():
             return []
-        ttl = self._settings.visibility_timeout
-        wanted: dict[str, Any] = {
-            "max": free,
+        wanted, age = self._want(free, wait), stopwatch(self._runtime)
+        try:
+            try:
+                cluster, taken = await self._membership.poll(wanted)
+            except CancelledError, SekaliError:
+                if not self._settings.is_stopping():
+                    raise
+                if free and not self._runtime.closed:
+                    await self._membership.withdraw(wanted)
+                return []
+            return await self._hold(cluster, taken, age)
+        finally:
+            self._wanted.pop(wanted["attempt_id"], None)
+
+    async def _take_with(self, request: SharedRequest[Job], send: Send) -> Reply:
+        """Sends an ack, whose messages pass their slots on to those that it takes."""
+        if not self._is_alone:
+            return await send(None)
+        ending = [share.item for share in request.shares]
+        count, borrowed = self._refills.begin(len(ending), bool(self._wanted))
+        is_taking = count and not self._settings.is_stopping()
+        wanted, age = self._want(count, 0) if is_taking else None, stopwatch(self._runtime)
+        unused = borrowed
+        try:
+            reply = await send(wanted)
+            jobs = await self._hold(ending[0].message.lease._cluster, reply.body, age)
+            for job in ending:
+                unused += job.has_slot
+                job.has_slot = False
+            unused -= len(jobs)
+            self._start(jobs)
+            return reply
+        except SekaliError:
+            if wanted and request.may_take_effect and not self._runtime.closed:
+                await self._membership.withdraw(wanted)
+            raise
+        finally:
+            if wanted:
+                self._wanted.pop(wanted["attempt_id"])
+            self._refills.end(unused, self._acks.has_waiting)
+
+    def _want(self, count: int, wait: int) -> Fields:
+        wanted: Fields = {
+            "max": count,
             "wait_sec": wait,
             "attempt_id": new_id(),
-            "visibility_timeout_sec": ttl,
+            "visibility_timeout_sec": self._settings.visibility_timeout,
             "skip_suspects": os.getpid() in _suspects,
         }
-        self._wanted = wanted if free else None
-        age = stopwatch(self._runtime)
-        try:
-            cluster, taken = await self._membership.poll(wanted)
-        except CancelledError, SekaliError:
-            if not self._settings.is_stopping():
-                raise
-            if free and not self._runtime.closed:
-                await self._membership.withdraw(wanted)
+        if count:
+            self._wanted[wanted["attempt_id"]] = wanted
+        return wanted
+
+    async def _hold(self, cluster: Cluster, taken: Fields, age: Callable[[], float]) -> list[Job]:
+        if not (messages := taken.get("messages")):
             return []
-        if not (messages := taken["messages"]):
-            return []
+        ttl = self._settings.visibility_timeout
         lease = Lease(cluster, f"a message of {self._topic}", taken["token"], ttl, age)
         renewal = {"token": lease.token, "visibility_timeout_sec": ttl}
         keeper = Keeper(
@@ -116,13 +159,14 @@ class Consumer:
             await self._membership.nack(lease, None, {"mode": "release"})
             return []
         keeper.start()
-        group = self._settings.group
-        jobs = [
-            Job(message_of(each, group, lease), keeper, self._membership, self._forget)
-            for each in messages
-        ]
+        jobs = [Job(each, keeper, self._membership, self._acks, self._forget) for each in messages]
         self._held[keeper] = set(jobs)
         return jobs
+
+    def _start(self, jobs: list[Job]) -> None:
+        for job in jobs:
+            job.has_slot = True
+            self._arrivals.put(job)
 
     def _forget(self, job: Job) -> None:
         with self._lock:
@@ -130,8 +174,9 @@ class Consumer:
                 jobs.remove(job)
                 if not jobs:
                     self._let_go(job.keeper)
-        if job not in self._surplus:
-            self._slots.leave()
+        if job.has_slot:
+            job.has_slot = False
+            self._slots.leave(1)
 
     def _let_go(self, keeper: Keeper) -> None:
         keeper.end()

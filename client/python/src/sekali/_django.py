@@ -2,7 +2,7 @@
 
 import sys
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager, suppress
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext, suppress
 from types import ModuleType
 
 from ._errors import log
@@ -31,12 +31,13 @@ def keep_caches() -> None:
                 cache.caches[alias]
 
 
-@asynccontextmanager
-async def own_connections() -> AsyncIterator[None]:
+def own_connections() -> AbstractAsyncContextManager[None]:
     """As under ASGI, the ORM calls of an async job get their own thread and connections."""
-    if not (db := _db()):
-        yield
-        return
+    return _own_connections(db) if (db := _db()) else nullcontext()
+
+
+@asynccontextmanager
+async def _own_connections(db: ModuleType) -> AsyncIterator[None]:
     sync = sys.modules["asgiref.sync"]
     # Under async_to_sync, as in an async test case, all jobs share the thread of its caller.
     is_shared = getattr(sync.AsyncToSync.executors, "current", None) is not None

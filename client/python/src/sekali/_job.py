@@ -3,24 +3,29 @@
 import math
 import threading
 from collections.abc import Callable
-from dataclasses import replace
+from typing import Any
 
+from ._acks import Acks
 from ._failures import how_back
 from ._lease import Keeper, Lease
 from ._membership import Membership
-from ._message import Message, running_job
+from ._message import Message, message_of, running_job
 
 
 class Job:
     def __init__(
         self,
-        message: Message,
+        delivered: dict[str, Any],
         keeper: Keeper,
         membership: Membership,
+        acks: Acks,
         on_finished: Callable[[Job], None],
     ) -> None:
         self.keeper = keeper
-        self._message = message
+        self.message = message_of(delivered, membership.settings.group, keeper.lease)
+        self.has_slot = False
+        self._delivered = delivered
+        self._acks = acks
         self._membership = membership
         self._settings = membership.settings
         self._on_finished = on_finished
@@ -72,7 +77,7 @@ class Job:
             if error is not None:
                 return await self._give_back(error)
             try:
-                await self._membership.ack(self._message, returned)
+                await self._acks.acknowledge(self, returned)
             except Exception as refusal:
                 await self._give_back(refusal)
         finally:
@@ -81,12 +86,12 @@ class Job:
     async def release(self) -> None:
         try:
             if not self.keeper.lease.lost:
-                await self._membership.nack(self.keeper.lease, self._message, {"mode": "release"})
+                await self._membership.nack(self.keeper.lease, self.message, {"mode": "release"})
         finally:
             self._on_finished(self)
 
     async def _call(self, handler: Callable[[Message], object]) -> object:
-        message = replace(self._message, lease=self._signal)
+        message = message_of(self._delivered, self._settings.group, self._signal)
         running_job.set(message)
         self._signal.deadline = self._runtime.monotonic() + self._settings.max_seconds
         try:
@@ -106,10 +111,10 @@ class Job:
         if how["mode"] == "retry" and self._signal.is_interrupted:
             how = {"mode": "release"}
         if how["mode"] in ("retry", "dead"):
-            await self._membership.reporter.error(error, self._message)
+            await self._membership.reporter.error(error, self.message)
         # After a lost lease, a nack would clear the suspicion of a message that blocks workers.
         if how["mode"] == "dead" or not lease.lost:
-            await self._membership.nack(lease, self._message, how)
+            await self._membership.nack(lease, self.message, how)
 
     def _timeout(self) -> TimeoutError:
         return TimeoutError(f"not done after {self._settings.max_seconds:g} s")

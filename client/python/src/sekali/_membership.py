@@ -14,7 +14,6 @@ from ._lease import Lease
 from ._message import Message
 from ._overlapping import hedged
 from ._reporter import Reporter
-from ._results import acknowledge, conflict_of, result_events
 from ._router import Router
 from ._settings import CLEAN_UP_SECONDS
 from ._span import Span
@@ -31,12 +30,12 @@ class Membership:
         self.settings = settings
         self.reporter = reporter
         self._router = router
-        self._names = {"topic": topic, "group": settings.group}
+        self.names = {"topic": topic, "group": settings.group}
 
     async def join(self) -> None:
         span = self.reporter.span(self.settings.is_stopping)
         try:
-            body = self._names | with_overlap_check(self.settings.of_group)
+            body = self.names | with_overlap_check(self.settings.of_group)
             await (await self._cluster(span)).call("PUT /queue/groups", body, span=span)
             self._has_joined = True
         except SekaliError:
@@ -47,11 +46,11 @@ class Membership:
         span = self.reporter.span(self.settings.is_stopping)
         cluster = await self._cluster(span)
         # A poll that does not wait must not sit out the Retry-After of a full group with its slots.
-        final = None if wanted["wait_sec"] else "limit_reached"
+        final = () if wanted["wait_sec"] else ("limit_reached",)
         try:
             return cluster, await self._consume(cluster, wanted, span, final)
         except SekaliError as error:
-            if error.code != final:
+            if error.code not in final:
                 raise
         return cluster, {"messages": []}
 
@@ -64,29 +63,19 @@ class Membership:
             cluster.nodes.session.abandon(cluster.nodes.session.text)
             again = wanted | {"max": 1, "wait_sec": 0}
             if token := (await self._consume(cluster, again, span)).get("token"):
-                body = {**self._names, "token": token, "mode": "release"}
+                body = {**self.names, "token": token, "mode": "release"}
                 await cluster.call("POST /queue/nack", body, span=span)
 
     async def give_back(self, lease: Lease) -> None:
         """The client closes. If this fails, the lease expires."""
-        body = {**self._names, "token": lease.token, "mode": "release"}
+        body = {**self.names, "token": lease.token, "mode": "release"}
         span = Span(CLEAN_UP_SECONDS, tenure=lease._tenure, is_clean_up=True)
         with suppress(SekaliError):
             await hedged(lease._cluster, "POST /queue/nack", body, span)
 
-    async def ack(self, message: Message, returned: object) -> None:
-        events = result_events(returned, self.settings.group, message)
-        is_late = message.lease.lost  # An ack ends the lease, so a later loss proves nothing.
-        # Timeouts pause without a leader, so even a lease that seems lost may still hold.
-        span = self.reporter.span(lambda: self.settings.is_stopping() and message.lease.lost)
-        with self._router.runtime.reporting():
-            conflicts = await acknowledge(self._router, self._names, message, events, is_late, span)
-        for event_id in conflicts:
-            await self.reporter.error(conflict_of(event_id, message), message)
-
     async def nack(self, lease: Lease, message: Message | None, how: dict[str, Any]) -> None:
         """Without a message, it returns all of the lease. If it fails, the lease expires."""
-        body = self._names | how | {"token": lease.token}
+        body = self.names | how | {"token": lease.token}
         if message is not None:
             body["positions"] = [message.position]
         span = replace(self.reporter.span(lambda: lease.lost), tenure=lease._tenure)
@@ -98,13 +87,13 @@ class Membership:
                 await self.reporter.error(error, None)
 
     async def _cluster(self, span: Span) -> Cluster:
-        return await self._router.cluster_of(self._names["topic"], span)
+        return await self._router.cluster_of(self.names["topic"], span)
 
     async def _consume(
-        self, cluster: Cluster, wanted: dict[str, Any], span: Span, final: str | None = None
+        self, cluster: Cluster, wanted: dict[str, Any], span: Span, final: tuple[str, ...] = ()
     ) -> dict[str, Any]:
         def body(seconds: float) -> dict[str, Any]:
-            return {**self._names, **wanted, "wait_sec": seconds, "create_group": False}
+            return {**self.names, **wanted, "wait_sec": seconds, "create_group": False}
 
         wait = wanted["wait_sec"]
         reply = await cluster.call("POST /queue/consume", body, wait=wait, final=final, span=span)

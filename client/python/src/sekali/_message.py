@@ -8,7 +8,7 @@ from typing import Any, cast
 
 from ._cluster import Cluster
 from ._lease import Lease
-from ._models import STORED_FIELDS, _Stored
+from ._models import _Stored
 from ._schema import dump
 from ._wire import decode, encode
 
@@ -56,6 +56,19 @@ def current_job() -> Message | None:
 
 
 def message_of(delivered: dict[str, Any], group: str, lease: Lease) -> Message:
-    names = *STORED_FIELDS, "key", "deliveries", "run_at", "replay", "new_results"
-    fields = {name: delivered[name] for name in names if name in delivered}
-    return Message(**fields | {"event_id": delivered["id"]}, group=group, lease=lease)
+    return Message(
+        delivered["topic"],
+        delivered["id"],
+        delivered["payload"],
+        delivered["position"],
+        delivered["source"],
+        delivered["timestamp"],
+        delivered["received_at"],
+        delivered["key"],
+        delivered["deliveries"],
+        lease,
+        delivered.get("run_at"),
+        delivered.get("replay"),
+        delivered.get("new_results", False),
+        group,
+    )

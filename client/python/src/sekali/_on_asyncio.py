@@ -2,8 +2,8 @@
 
 import asyncio
 import inspect
-from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
-from contextlib import aclosing, asynccontextmanager, contextmanager
+from collections.abc import Callable, Coroutine
+from contextlib import AbstractAsyncContextManager, AbstractContextManager, aclosing
 from ssl import SSLContext
 from typing import Any
 
@@ -19,7 +19,8 @@ NETWORK_SECONDS = 0.002
 ACKS_WAIT_SECONDS = 1
 # A job's connections close behind any query that it has left running. Its ack waits only so long.
 CLEANUP_WAIT_SECONDS = 0.5
-# Each publish in flight takes a connection, and a large gather() would exhaust the descriptors.
+# A publish that shares no request takes a connection, and
+# a large gather() would exhaust the descriptors.
 PUBLISHES_MAX = 32
 
 
@@ -41,13 +42,11 @@ class OnAsyncio(Runtime):
 
     def _begin(self) -> None:
         self.transport = self._given or httpx.AsyncHTTPTransport(verify=self._verify, limits=POOL)
-        self.publishes = asyncio.Semaphore(PUBLISHES_MAX)
+        self._publishes = asyncio.Semaphore(PUBLISHES_MAX)
         self._loop: asyncio.AbstractEventLoop | None = None
         self._cleanups: set[asyncio.Task[None]] = set()
         self._steps: list[Task] = []
-        self._turn = asyncio.Lock()
-        self._blocked_seconds = 0.0
-        self._reports = 0
+        self._turns = _Turns(self.monotonic)
 
     async def addresses_of(self, host: str) -> list[str]:
         if self._given:
@@ -86,26 +85,14 @@ class OnAsyncio(Runtime):
                 "call it in your application's lifespan, or in another coroutine"
             ) from None
 
-    @asynccontextmanager
-    async def turn(self) -> AsyncIterator[None]:
-        async with self._turn:
-            end = self.monotonic() + min(self._blocked_seconds, ACKS_WAIT_SECONDS)
-            while self._blocked_seconds > BURST_SECONDS:
-                await asyncio.sleep(NETWORK_SECONDS)
-                if not self._reports or self.monotonic() > end:
-                    self._blocked_seconds = 0
-            yield
-            start = self.monotonic()
-            await asyncio.sleep(0)  # The handler runs up to its first suspension.
-            self._blocked_seconds += self.monotonic() - start
+    def own_publish(self) -> AbstractAsyncContextManager[None]:
+        return self._publishes
 
-    @contextmanager
-    def reporting(self) -> Iterator[None]:
-        self._reports += 1
-        try:
-            yield
-        finally:
-            self._reports -= 1
+    def turn(self) -> AbstractAsyncContextManager[None]:
+        return self._turns
+
+    def reporting(self) -> AbstractContextManager[None]:
+        return self._turns.reports
 
     async def clean_up(self, work: Coroutine[Any, Any, None]) -> None:
         task = asyncio.create_task(work)
@@ -125,52 +112,99 @@ class OnAsyncio(Runtime):
         await self.clean_up(disconnect(list(self._cleanups)))
 
     def spawn(self, work: Coroutine[Any, Any, None]) -> Task:
-        return _Task(work)
+        return asyncio.create_task(work)
 
     def beside(self, work: Coroutine[Any, Any, None]) -> Task:
-        self._steps = [*(step for step in self._steps if not step.done()), _Task(work)]
-        return self._steps[-1]
+        # A task that is cancelled before its first step could not clean up.
+        task = _started(work)
+        self._steps = [*(step for step in self._steps if not step.done()), task]
+        return task
 
     def channel(self) -> Channel[Any]:
         return _Channel()
 
 
-class _Task:
-    def __init__(self, work: Coroutine[Any, Any, None]) -> None:
-        self._task = asyncio.create_task(work)
+def _started(work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
+    """It runs at once. Not every loop and task factory takes this option in `create_task`."""
+    return asyncio.Task(work, loop=asyncio.get_running_loop(), eager_start=True)
 
-    def cancel(self) -> None:
-        self._task.cancel()
 
-    def done(self) -> bool:
-        return self._task.done()
+class _Reports:
+    """Counts the acks and nacks that are not answered yet."""
+
+    count = 0
+
+    def __enter__(self) -> None:
+        self.count += 1
+
+    def __exit__(self, *_: object) -> None:
+        self.count -= 1
+
+
+class _Turns:
+    """Starts one handler at a time. Within its turn, it runs up to its first suspension."""
+
+    def __init__(self, now: Callable[[], float]) -> None:
+        self.reports = _Reports()
+        self._now = now
+        self._lock = asyncio.Lock()
+        self._blocked_seconds = self._began = 0.0
+
+    async def __aenter__(self) -> None:
+        await self._lock.acquire()
+        try:
+            if self._blocked_seconds > BURST_SECONDS:
+                await self._serve_network()
+        except BaseException:
+            self._lock.release()
+            raise
+        self._began = self._now()
+
+    async def __aexit__(self, *_: object) -> None:
+        self._blocked_seconds += self._now() - self._began
+        self._lock.release()
+
+    async def _serve_network(self) -> None:
+        end = self._now() + min(self._blocked_seconds, ACKS_WAIT_SECONDS)
+        await asyncio.sleep(NETWORK_SECONDS)
+        while self.reports.count and self._now() <= end:
+            await asyncio.sleep(NETWORK_SECONDS)
+        self._blocked_seconds = 0
 
 
 class _Call:
     def __init__(self, work: Work) -> None:
-        self._outcome: asyncio.Future[Outcome] = asyncio.get_running_loop().create_future()
-        self._task = asyncio.create_task(self._run(work))
+        self._outcome: Outcome | None = None
+        self._ended: asyncio.Future[None] | None = None
+        self._task = _started(self._run(work))
 
     def cancel(self) -> None:
-        if not self._outcome.done():
+        if self._outcome is None:
             self._task.cancel()
 
     async def outcome(self) -> Outcome:
-        ends: list[asyncio.Future[Any]] = [self._outcome, self._task]
-        try:
-            await asyncio.wait(ends, return_when=asyncio.FIRST_COMPLETED)
-        finally:
-            self.cancel()
+        if self._outcome is None and not self._task.done():
+            self._ended = asyncio.get_running_loop().create_future()
+            self._task.add_done_callback(self._wake)
+            try:
+                await self._ended
+            finally:
+                self.cancel()
         if not self._task.done():
             await asyncio.wait([self._task], timeout=CLEANUP_WAIT_SECONDS)
-        return self._outcome.result() if self._outcome.done() else (None, asyncio.CancelledError())
+        return self._outcome or (None, asyncio.CancelledError())
 
     async def _run(self, work: Work) -> None:
         async with own_connections():
             try:
-                self._outcome.set_result((await work(), None))
+                self._outcome = await work(), None
             except BaseException as error:
-                self._outcome.set_result((None, error))
+                self._outcome = None, error
+            self._wake()
+
+    def _wake(self, _: object = None) -> None:
+        if self._ended is not None and not self._ended.done():
+            self._ended.set_result(None)
 
 
 class _Channel:

@@ -22,11 +22,12 @@ async def publish(
     if_held: Lock | None = None,
     span: Span = USUAL,
 ) -> list[Published]:
-    events = list(given)
+    """Only calls of the program, which have the usual span, can share requests."""
+    events, is_usual = list(given), span is USUAL
     for event in events:
         if not isinstance(event, Event):
             raise TypeError(f"expected a sekali.Event, not {type(event).__name__}")
-    if not isinstance(if_held, Lock | None):
+    if if_held is not None and not isinstance(if_held, Lock):
         raise TypeError("if_held must be the lock from `with client.lock(...) as lock`")
     query = None if if_held is None else {"if_held": if_held.token}
     if if_held is not None:
@@ -41,10 +42,15 @@ async def publish(
         # All parts are encoded first, so that a value without a JSON form stores nothing.
         parts = [(shard, *part) for shard, own in shards.items() for part in _parts(events, own)]
         for cluster, indexes, body in parts:
-            reply = await cluster.call("POST /publish", body, query=query, span=span)
-            for index, result in zip(indexes, reply.body["results"], strict=True):
+            if is_usual:
+                publisher = router.publisher_of(cluster)
+                stored, repeated = await publisher.send(body, len(indexes), query, span)
+            else:
+                reply = await cluster.call("POST /publish", body, query=query, span=span)
+                stored, repeated = reply.body["results"], reply.repeated
+            for index, result in zip(indexes, stored, strict=True):
                 outcome, conflict = result["outcome"], "conflict" in result
-                own = reply.repeated and outcome == "duplicate" and not conflict
+                own = repeated and outcome == "duplicate" and not conflict
                 results[index] = Published(
                     result["topic"], result["event_id"], outcome, result["position"], conflict, own
                 )

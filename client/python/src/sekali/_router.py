@@ -1,5 +1,6 @@
 """Finds the shard of a topic or lock, as docs/operations/shards.md defines it."""
 
+import os
 from functools import lru_cache
 from hashlib import sha256
 
@@ -7,6 +8,7 @@ import httpx
 
 from ._cluster import Cluster
 from ._errors import InvalidRequest, ShardError
+from ._publisher import Publisher
 from ._runtime import Runtime
 from ._settings import Settings
 from ._span import USUAL, Span
@@ -21,9 +23,15 @@ class Router:
         self.shards = [Cluster(runtime, settings, urls) for urls in settings.shards]
         self._any = _AnyShard(runtime, settings, [url for urls in settings.shards for url in urls])
         self._places: dict[str, int] | None = None
+        self._publishers: dict[tuple[int, int, Cluster], Publisher] = {}
         if len(self.shards) > 1:
             for number, cluster in enumerate(self.shards):
                 cluster.shard = number, len(self.shards)
+
+    def publisher_of(self, cluster: Cluster) -> Publisher:
+        """A child leaves the waiting calls to its parent. uWSGI forks without Python's hooks."""
+        key = os.getpid(), self.runtime.life, cluster
+        return self._publishers.get(key) or self._publishers.setdefault(key, Publisher(cluster))
 
     async def cluster_of(self, name: str, span: Span = USUAL) -> Cluster:
         if not isinstance(name, str):

@@ -74,7 +74,7 @@ class Channel[T](Protocol):
 
 
 class Task(Protocol):
-    def cancel(self) -> None: ...
+    def cancel(self) -> object: ...
 
     def done(self) -> bool: ...
 
@@ -154,6 +154,10 @@ class Runtime(ABC):
 
     def check_background(self, call: str) -> None:  # noqa: B027
         """Raises if a plain function, named `call`, cannot start work in the background here."""
+
+    def own_publish(self) -> AbstractAsyncContextManager[None]:
+        """Surrounds a publish that takes a connection for itself."""
+        return nullcontext()
 
     def turn(self) -> AbstractAsyncContextManager[None]:
         """Surrounds the start of a handler."""

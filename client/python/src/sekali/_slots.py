@@ -41,9 +41,9 @@ class Slots:
             self._serve()
         return count
 
-    def leave(self) -> None:
+    def leave(self, count: int) -> None:
         with self._lock:
-            self._free += 1
+            self._free += count
             self._serve()
 
     def tick(self) -> None:
@@ -62,3 +62,38 @@ class Slots:
             self._claimant, turn = self._line.popleft()
             self._claimed_at = self._runtime.monotonic()
             turn.put(True)
+
+
+class Refills:
+    """Decides how many messages an ack takes for the slots that it frees.
+
+    An ack names one delivery, so small deliveries cost many requests. Hence an ack that would take
+    few messages beside another request leaves its slots to the next. The last gives them back.
+    """
+
+    def __init__(self, slots: Slots, take_max: int) -> None:
+        self._slots = slots
+        self._take_max = take_max
+        self._lock = threading.Lock()
+        self._acks = 0
+        self._spare = 0
+
+    def begin(self, ending: int, is_taking: bool) -> tuple[int, int]:
+        """Returns how many messages to take, and how many spare slots the ack has borrowed."""
+        with self._lock:
+            self._acks += 1
+            count = min(self._spare + ending, self._take_max)
+            if is_taking and count < self._take_max:
+                return 0, 0
+            borrowed = max(0, count - ending)
+            self._spare -= borrowed
+            return count, borrowed
+
+    def end(self, unused: int, has_more: bool) -> None:
+        """`has_more` says whether another ack is about to begin."""
+        with self._lock:
+            self._acks -= 1
+            self._spare += unused
+            if self._spare > 0 and not (self._acks or has_more):
+                self._slots.leave(self._spare)
+                self._spare = 0

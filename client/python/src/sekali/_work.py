@@ -44,16 +44,17 @@ class Worker:
         # None ends a slot.
         self._arrivals: Channel[Job | None] = self._runtime.channel()
         self._slots = Slots(self._runtime, settings.concurrency)
+        is_alone = len(topics) == 1
         self._consumers = [
-            Consumer(router, each, settings, self._reporter, self._slots) for each in topics
+            Consumer(router, each, settings, self._reporter, self._slots, self._arrivals, is_alone)
+            for each in topics
         ]
         self._tasks: list[Task] = []
         self._running: set[Job] = set()
         self._interrupt_at = math.inf
 
     async def run(self) -> None:
-        is_alone = len(self._consumers) == 1
-        consuming = [self._spawn(each.run(self._arrivals, is_alone)) for each in self._consumers]
+        consuming = [self._spawn(each.run()) for each in self._consumers]
         grace = self._settings.grace_seconds
         self._runtime.hold(self._give_back)
         try:
