@@ -79,7 +79,7 @@ for (const [name, fault] of Object.entries(FAULTS)) {
 async function startClients(stage: Stage, subjects: Subjects, ways: readonly Way[]) {
   const all: Client[] = []
   for (const language of LANGUAGES) {
-    // Python discovers no nodes.
+    // The relays at the addresses that the nodes tell serve only one client.
     const own = ways.filter((way) => way !== 'discovery' || language === 'typescript')
     const clients = []
     for (const way of own) {

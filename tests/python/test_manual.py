@@ -6,6 +6,7 @@ import subprocess
 
 import pytest
 import sekali
+from sekali._counts import CountOptions
 from sekali._queue_models import DiscardOptions, GroupSettings, SetUpOptions
 from sekali._read import EventsOptions
 from sekali._work_options import WorkOptions
@@ -34,6 +35,7 @@ OPTIONS = {
         DiscardOptions, GROUP.redrive, GROUP.replay, GROUP.remove, GROUP.page, GROUP.sources
     ),
     "Reading": names(EventsOptions) | {"topic"},
+    "Counting": names(CountOptions) - names(EventsOptions),
     "Locks": names(sekali.Sekali.lock) - {"resource"},
     "Logging": names(sekali.LogHandler) - names(sekali.Sekali),
 }

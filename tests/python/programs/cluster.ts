@@ -25,6 +25,12 @@ async function heal(): Promise<string[]> {
 
 const commands: Record<string, () => Promise<unknown>> = {
   heal,
+  async add() {
+    const id = cluster.add()
+    cluster.start(id)
+    return cluster.url(id)
+  },
+  retire: async () => cluster.ids.includes('n1') && cluster.retire('n1'),
   kill: async () => cluster.kill(await cluster.waitForLeader()),
   freeze: async () => cluster.signal(await cluster.waitForLeader(), 'SIGSTOP'),
 }

@@ -1,6 +1,9 @@
 """The Python client of sekali: events, workers, locks and logs."""
 
 from ._async import AsyncSekali as AsyncSekali
+from ._counts import CountedGroup as CountedGroup
+from ._counts import Counts as Counts
+from ._counts import Numbers as Numbers
 from ._errors import AccessDenied as AccessDenied
 from ._errors import InvalidRequest as InvalidRequest
 from ._errors import LeaseLost as LeaseLost
@@ -17,6 +20,7 @@ from ._lease import Lease as Lease
 from ._lease import Lock as Lock
 from ._log_capture import capture_logs as capture_logs
 from ._log_handler import LogHandler as LogHandler
+from ._lookups import TopicSummary as TopicSummary
 from ._message import Message as Message
 from ._message import current_job as current_job
 from ._models import Event as Event
@@ -33,9 +37,15 @@ from ._queue_models import Source as Source
 from ._queue_models import Sources as Sources
 from ._queue_models import Steered as Steered
 from ._recurring import Recurring as Recurring
+from ._retention import AsyncRetention as AsyncRetention
+from ._retention import ChangedRule as ChangedRule
+from ._retention import ForgetPreview as ForgetPreview
+from ._retention import PurgeProgress as PurgeProgress
+from ._retention import Rule as Rule
 from ._schema import PayloadError as PayloadError
 from ._sync import Sekali as Sekali
 from ._sync_queue import ConsumerGroup as ConsumerGroup
 from ._sync_queue import Queue as Queue
+from ._sync_retention import Retention as Retention
 from ._topic import AsyncTopic as AsyncTopic
 from ._topic import Topic as Topic

@@ -9,8 +9,10 @@ from typing import Any, Self, Unpack
 
 import httpx
 
+from ._counts import CountOptions, Counts, count
 from ._lease import Lock
 from ._lock import LOCK_TTL_SECONDS, Hold
+from ._lookups import Consistency, EventId, TopicSummary, seen, topics
 from ._message import Message
 from ._models import Event, Published, StoredEvent, new_id
 from ._on_asyncio import OnAsyncio
@@ -18,6 +20,7 @@ from ._publish import publish
 from ._queue import AsyncQueue
 from ._read import EventsOptions, Follower, FollowOptions, Reader
 from ._results import Results
+from ._retention import AsyncRetention
 from ._router import Router
 from ._settings import ATTEMPT_SECONDS, TIMEOUT_SECONDS, Nodes, Settings
 from ._token import TokenSource
@@ -43,6 +46,7 @@ class AsyncSekali:
         self._runtime = OnAsyncio(verify, transport)
         self._router = Router(self._runtime, settings)
         self.queue = AsyncQueue(self._router)
+        self.retention = AsyncRetention(self._router)
 
     async def publish(
         self,
@@ -91,6 +95,20 @@ class AsyncSekali:
     ) -> AsyncIterator[StoredEvent]:
         """Iterates without end over new events, or over all from `after` or `since`."""
         return _iterate(Follower(self._router, topic, options))
+
+    async def seen(
+        self, ids: Iterable[EventId], *, consistency: Consistency = "local"
+    ) -> list[int | None]:
+        """The position of each `(topic, event_id)`. None means that it was never accepted."""
+        return await seen(self._router, ids, consistency)
+
+    def topics(self, *, consistency: Consistency = "local") -> AsyncIterator[TopicSummary]:
+        """Iterates over all topics, in the order of their names."""
+        return topics(self._router, consistency)
+
+    async def count(self, topic: str = "**", **options: Unpack[CountOptions]) -> Counts:
+        """Counts the matching events by the values of a field, with percentiles of another."""
+        return await count(self._router, topic, options)
 
     async def work(
         self,

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 import httpx
 
 from ._errors import OutcomeUnknown, SekaliError, Unavailable, is_from_node, meaning_of
+from ._roster import Roster
 
 FIRST_PAUSE_SECONDS = 0.05
 PAUSE_SECONDS_MAX = 2.0
@@ -28,7 +29,7 @@ class Failure:
 
 
 class Attempts:
-    def __init__(self, nodes: int, has_deadline: bool) -> None:
+    def __init__(self, roster: Roster, has_deadline: bool) -> None:
         self.last: SekaliError | None = None
         self.in_doubt = False
         self.failed: dict[int, Failure] = {}
@@ -37,11 +38,11 @@ class Attempts:
         """Of the client with `token`, since a node has last let it in."""
         self.token: str | None = None
         self._has_changed_token = False
-        self._nodes = nodes
+        self._roster = roster
         self._has_deadline = has_deadline
         self._failures = 0
         self._was_quick = False
-        self._doublings = [0] * nodes
+        self._doublings: dict[int, int] = {}
         self._short = 0
 
     @property
@@ -50,7 +51,7 @@ class Attempts:
 
     @property
     def have_all_failed(self) -> bool:
-        return len(self.failed) == self._nodes
+        return all(node in self.failed for node in self._roster.in_use)
 
     @property
     def have_had_their_chance(self) -> bool:
@@ -58,12 +59,14 @@ class Attempts:
 
     def next_node(self, usual: int, now: float) -> int:
         """One call asks every node before it asks one of them again."""
-        if not self.failed:
+        in_use = self._roster.in_use
+        if usual in in_use and usual not in self.failed:
             return usual
-        for step in range(self._nodes):
-            if (node := (usual + step) % self._nodes) not in self.failed:
+        for node in self._roster.after(usual):
+            if node not in self.failed:
                 return node
-        return min(self.failed, key=lambda node: max(now, self.failed[node].barred_until))
+        failed = (node for node in self.failed if node in in_use)
+        return min(failed, key=lambda node: max(now, self.failed[node].barred_until))
 
     def pause(self, node: int, now: float, random: float) -> float:
         rounds = 0 if self._was_quick else min(max(0, self._failures - 1) // self._nodes, 16)
@@ -72,11 +75,12 @@ class Attempts:
 
     def time_factor(self, node: int, body_bytes: int) -> float:
         """Without doubling, a slow cluster would never respond in time."""
-        may_be_short = self._doublings[node] > 0 and self._short < SHORT_ATTEMPTS_MAX
+        doublings = self._doublings.get(node, 0)
+        may_be_short = doublings > 0 and self._short < SHORT_ATTEMPTS_MAX
         is_small = body_bytes <= SHORT_BODY_BYTES_MAX
         if self._nodes == 1 and may_be_short and is_small:
             return SHORT_SHARE
-        factor = float(2 ** min(self._doublings[node], 16))
+        factor = float(2 ** min(doublings, 16))
         return min(factor, ENDLESS_FACTOR_MAX) if is_small and not self._has_deadline else factor
 
     def note(
@@ -93,11 +97,14 @@ class Attempts:
         if is_short:
             self._short += 1
         elif self.has_timed_out:
-            self._doublings[node] += 1
+            self._doublings[node] = self._doublings.get(node, 0) + 1
         elif is_from_node(error) and meaning_of(error) == "outage":
             self.refusals = 0
-            self._doublings = [min(each, DOUBLINGS_AFTER_RESPONSE_MAX) for each in self._doublings]
-            if DOUBLINGS_AFTER_RESPONSE_MAX in self._doublings:
+            self._doublings = {
+                one: min(each, DOUBLINGS_AFTER_RESPONSE_MAX)
+                for one, each in self._doublings.items()
+            }
+            if DOUBLINGS_AFTER_RESPONSE_MAX in self._doublings.values():
                 self._short = 0
 
     def note_refusal(self, token: str) -> None:
@@ -120,7 +127,7 @@ class Attempts:
             return False
         if self._nodes == 1:
             return self.refusals >= BALANCED_REFUSALS
-        return 2 * len(meanings) > self._nodes
+        return 2 * len(meanings) > self._roster.count
 
     @property
     def has_own_responded(self) -> bool:
@@ -140,6 +147,10 @@ class Attempts:
             error = Unavailable("unreachable", last.detail)
             error.__cause__ = last.__cause__
         return error
+
+    @property
+    def _nodes(self) -> int:
+        return len(self._roster.in_use)
 
     @property
     def _meanings(self) -> list[str]:

@@ -8,9 +8,8 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
-import httpx
-
 from ._attempts import BALANCED_REFUSALS, Attempts
+from ._discovery import Discovery
 from ._errors import (
     LeaseLost,
     OutcomeUnknown,
@@ -20,7 +19,7 @@ from ._errors import (
     is_fault_of_node,
     meaning_of,
 )
-from ._nodes import Failed, Nodes, Request
+from ._nodes import Failed, Headers, Nodes, Request
 from ._outages import Outages
 from ._runtime import Runtime
 from ._settings import Settings
@@ -75,7 +74,7 @@ class _Call:
 
     @property
     def writes(self) -> bool:
-        return not self.route.startswith("GET")
+        return not self.route.startswith("GET") and self.route != "POST /seen"
 
 
 class Cluster:
@@ -88,6 +87,7 @@ class Cluster:
         self.shard: tuple[int, int] | None = None
         """The number of this shard and the count of all, as last reported."""
         self._current = 0
+        self._discovery = Discovery(runtime, self.nodes, settings.attempt_timeout)
         self._outages = Outages(runtime.monotonic, self._say)
         self._agreed = ("", "", 0.0)
         self._warned_of: set[int] = set()
@@ -135,11 +135,11 @@ class Cluster:
 
     def new_attempts(self, timeout: float, in_doubt: bool = False) -> Attempts:
         """For a caller that watches its call, or whose earlier request may have had an effect."""
-        attempts = Attempts(len(self.nodes.urls), has_deadline=timeout < math.inf)
+        attempts = Attempts(self.nodes.roster, has_deadline=timeout < math.inf)
         attempts.in_doubt = in_doubt
         return attempts
 
-    def note_response(self, url: str, headers: httpx.Headers) -> None:
+    def note_response(self, url: str, headers: Headers) -> None:
         """Tokens and positions mean something else in another shard, so a list must not mix."""
         number, count = map(int, headers.get("sekali-shard", "0/1").split("/"))
         if self.shard is not None and self.shard[0] != number:
@@ -152,10 +152,13 @@ class Cluster:
         """The next call begins at another node."""
         self._leave(self._current, self.nodes.addresses[self._current].in_use)
 
+    def _begin_at(self, node: int) -> None:
+        self._current = node
+
     def _leave(self, node: int, address: str | None) -> None:
         """Calls that fail together move on by one node and one address, not by one each."""
         if self._current == node:
-            self._current = (node + 1) % len(self.nodes.urls)
+            self._current = self.nodes.roster.after(node)[0]
         self.nodes.addresses[node].leave(address)
 
     async def _attempt(self, call: _Call) -> Reply | None:
@@ -196,6 +199,9 @@ class Cluster:
             failed = caught  # Judged outside this block, so that it is not the context of an error.
         else:
             await self._served(call, node, headers)
+            if self.nodes.identity is not None and "sekali-node" in headers:
+                self.nodes.roster.note_id(node, headers["sekali-node"])
+                await self._discovery.after_response(node, request)
             history = self.nodes.identity or headers.get("sekali-history", "first")
             return Reply(body, int(headers["sekali-position"]), history, attempts.in_doubt)
         await self._judge(call, node, request, failed, factor)
@@ -209,6 +215,8 @@ class Cluster:
         self.runtime.failure = str(error)
         call.attempts.in_doubt |= call.writes and isinstance(error, OutcomeUnknown)
         call.repeats = 0
+        if meaning_of(error) == "outage" and is_fault_of_node(error):
+            self._discovery.after_failure(node, request.token, self._begin_at)
         if self.nodes.was_outdated(request, error):
             if repeats < IMMEDIATE_REPEATS:
                 call.repeats = repeats + 1
@@ -227,13 +235,14 @@ class Cluster:
             self.position = error.facts.get("last_position", self.position)
             raise error
 
-    async def _served(self, call: _Call, node: int, headers: httpx.Headers) -> None:
+    async def _served(self, call: _Call, node: int, headers: Headers) -> None:
         self.note_response(self.nodes.urls[node], headers)
         position = int(headers["sekali-position"])
         # No call stands between the test and the store, so no other thread does either.
         if position > self.position:
             self.position = position
         self.runtime.failure = ""
+        self.nodes.roster.failing.clear()
         for other, failure in call.attempts.failed.items():
             is_stranger = (
                 failure.error.facts.get("identity", self.nodes.identity) != self.nodes.identity
@@ -280,7 +289,7 @@ class Cluster:
     async def _foreign(self, call: _Call, node: int, error: SekaliError, factor: float) -> None:
         """The client stays with its cluster as long as one of its nodes responds."""
         nodes, attempts = self.nodes, call.attempts
-        tenure, foreign, count = nodes.tenure, nodes.foreign, len(nodes.urls)
+        tenure, foreign, count = nodes.tenure, nodes.foreign, len(nodes.roster.given)
         await self._failed(call, node, error, factor, is_quick=count == 1)
         is_most = (
             2 * len(foreign) >= count if count > 1 else foreign.get(0, 0) >= BALANCED_RESPONSES
@@ -288,6 +297,7 @@ class Cluster:
         is_gone = attempts.have_all_failed and not attempts.has_own_responded
         if is_most and is_gone and foreign is nodes.foreign and not tenure.has_ended:
             nodes.move_to(error.facts["identity"])
+            self._discovery.suspect_change()
             self.position = 0
             text = (
                 "finds another cluster at its addresses, or a restored one, and uses it from now on"

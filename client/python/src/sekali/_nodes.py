@@ -1,5 +1,6 @@
 """Sends one request to a node as this client: with its token, its cluster and its session."""
 
+import threading
 from dataclasses import dataclass
 from typing import Any
 
@@ -7,6 +8,7 @@ import httpx
 
 from ._addresses import Addresses
 from ._errors import InvalidRequest, OutcomeUnknown, SekaliError, Unavailable, error_of
+from ._roster import Roster, members_of
 from ._runtime import Runtime
 from ._session import FENCED, Session
 from ._settings import Settings
@@ -18,13 +20,15 @@ PROXY_RETRY_AFTER_SECONDS_MAX = 2
 
 _NEVER_SENT = (httpx.ConnectError, httpx.ConnectTimeout, httpx.PoolTimeout)
 
+Headers = dict[str, str]
+
 
 class Failed(Exception):
     """Anything but a node's response with the status 200. Without a response, it has no headers."""
 
-    def __init__(self, error: SekaliError, headers: httpx.Headers | None = None) -> None:
+    def __init__(self, error: SekaliError, headers: Headers | None = None) -> None:
         self.error = error
-        self.headers = headers or httpx.Headers()
+        self.headers = headers or {}
 
 
 @dataclass
@@ -41,21 +45,30 @@ class Request:
 
 class Nodes:
     def __init__(self, runtime: Runtime, settings: Settings, urls: list[str]) -> None:
-        self.urls = urls
+        self.roster = Roster(urls)
+        self.urls = self.roster.urls
         self.identity: str | None = None
         """None before the first response, and while the cluster has none."""
         self.tenure = Tenure()
         self.session = Session()
         self.foreign: dict[int, int] = {}
-        """How often each node has shown another identity, since any has shown this one."""
+        """How often each named node has shown another identity, since any has shown this one."""
         self.addresses = [Addresses(runtime, httpx.URL(url).host) for url in urls]
         self._runtime = runtime
         self._headers = settings.headers
+        self._lock = threading.RLock()
+
+    def number_of(self, url: str) -> int:
+        with self._lock:
+            if url not in self.urls:
+                self.addresses.append(Addresses(self._runtime, httpx.URL(url).host))
+                self.urls.append(url)
+            return self.urls.index(url)
 
     def session_for(self, route: str) -> str | None:
         return self.session.text if FENCED.fullmatch(route) else None
 
-    async def send(self, node: int, asked: Request) -> tuple[dict[str, Any], httpx.Headers]:
+    async def send(self, node: int, asked: Request) -> tuple[dict[str, Any], Headers]:
         try:
             return self._read(node, await self._exchange(self.urls[node], asked))
         except BaseException as error:
@@ -81,6 +94,7 @@ class Nodes:
         self.identity = identity
         self.tenure = Tenure()
         self.foreign = {}
+        self.roster.forget_cluster()
         self.session.begin_anew()
 
     async def _exchange(self, url: str, asked: Request) -> httpx.Response:
@@ -111,8 +125,13 @@ class Nodes:
             error.__cause__ = cause
             raise Failed(error) from None
 
-    def _read(self, node: int, response: httpx.Response) -> tuple[dict[str, Any], httpx.Headers]:
-        url, headers, body = self.urls[node], response.headers, decode(response.content)
+    def _read(self, node: int, response: httpx.Response) -> tuple[dict[str, Any], Headers]:
+        # Each lookup in the headers of httpx searches all of them.
+        url, headers, body = (
+            self.urls[node],
+            dict(response.headers.items()),
+            decode(response.content),
+        )
         shown = headers.get("sekali-identity")
         is_served = response.status_code == 200 and "sekali-position" in headers
         error = None
@@ -121,11 +140,14 @@ class Nodes:
         # A node without an identity belongs to no cluster that has one.
         is_refused = error is not None and error.facts.get("field") == "if_identity"
         if self.identity not in (None, shown) and (shown is not None or is_refused):
-            self.foreign[node] = self.foreign.get(node, 0) + 1
+            if node in self.roster.given:
+                self.foreign[node] = self.foreign.get(node, 0) + 1
             detail = f"{url} belongs to another cluster"
             raise Failed(Unavailable("unreachable", detail, {"identity": shown}))
         if shown is not None and self.foreign:
             self.foreign = {}
+        if self.identity is not None and (news := headers.get("sekali-members")):
+            self.roster.update(members_of(news), int(headers.get("sekali-applied", 0)))
         if error is None:
             return body, headers
         if headers.get("retry-after", "").isdecimal():

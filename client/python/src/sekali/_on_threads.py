@@ -7,11 +7,12 @@ import socket
 import ssl
 import threading
 import time
-from collections.abc import Callable, Coroutine
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
 from contextlib import closing
 from contextvars import Context, copy_context
+from functools import wraps
 from ssl import SSLContext
-from typing import Any, cast
+from typing import Any, Concatenate, cast
 
 import httpx
 
@@ -25,6 +26,28 @@ def run[T](work: Coroutine[Any, Any, T]) -> T:
     except StopIteration as end:
         return cast(T, end.value)
     raise AssertionError("a coroutine has awaited something other than its runtime")
+
+
+def each_of[T](items: AsyncIterator[T]) -> Iterator[T]:
+    async def following() -> list[T]:
+        async for item in items:
+            return [item]
+        return []
+
+    while found := run(following()):
+        yield found[0]
+
+
+def blocking[**P, T](
+    method: Callable[Concatenate[Any, P], Coroutine[Any, Any, T]],
+) -> Callable[Concatenate[Any, P], T]:
+    """The method of a class that has its async twin in `_inner`."""
+
+    @wraps(method)
+    def call(self: Any, /, *arguments: P.args, **options: P.kwargs) -> T:
+        return run(method(self._inner, *arguments, **options))
+
+    return call
 
 
 class OnThreads(Runtime):

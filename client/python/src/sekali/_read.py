@@ -1,11 +1,11 @@
 """Reads events page by page. A cursor holds at every node, so a failover skips and repeats none."""
 
 import math
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from datetime import datetime
 from typing import Any, Literal, TypedDict
 
-from ._cluster import Cluster
+from ._cluster import Cluster, Fields
 from ._errors import PositionError, log
 from ._models import STORED_FIELDS, StoredEvent
 from ._router import Router
@@ -42,20 +42,13 @@ class Reader:
     _options: type = EventsOptions
 
     def __init__(self, router: Router, topic: str, options: Mapping[str, Any]) -> None:
-        if unknown := options.keys() - self._options.__annotations__.keys():
-            raise TypeError(f"unexpected keyword argument {min(unknown)!r}")
+        query = filters_of(options, self._options)
         # To ignore a missing value would skip the stored events, or return another event.
         for name in ("after", "event_id"):
             if name in options and options[name] is None:
                 raise TypeError(f"{name} must not be None")
-        query = without_none(**options)
         self._on_forgotten = query.pop("on_forgotten", None) or self._warn
         query["limit"] = query.pop("page_size", PAGE_EVENTS_MAX)
-        query["where"] = _conditions(query.get("where") or {})
-        for name in ("since", "until"):
-            query[name] = time_text(query.get(name), name)
-        if not isinstance(query.get("contains"), str | None):
-            query["contains"] = list(query["contains"])
         self._query = plain({"topic": topic, **query})
         self._router = router
         self._topic = self._query.get("topic")
@@ -125,6 +118,35 @@ class Follower(Reader):
             else:
                 self._yielded_to = events[-1].position if events else self._yielded_to
                 return events
+
+
+def filters_of(options: Mapping[str, Any], known: type) -> Fields:
+    """The options that are given, with the filters as the API takes them."""
+    if unknown := options.keys() - known.__annotations__.keys():
+        raise TypeError(f"unexpected keyword argument {min(unknown)!r}")
+    query = without_none(**options)
+    query["where"] = _conditions(query.get("where") or {})
+    for name in query.keys() & {"since", "until"}:
+        query[name] = time_text(query[name], name)
+    if not isinstance(query.get("contains"), str | None):
+        query["contains"] = list(query["contains"])
+    return query
+
+
+def fresh(cluster: Cluster, query: Fields) -> Callable[[float], Fields]:
+    """A node that lags waits until it has what the client has seen."""
+    return lambda _: query | {"min_position": cluster.position}
+
+
+async def pages(
+    cluster: Cluster, route: str, query: Fields, is_fresh: bool = True
+) -> AsyncIterator[Fields]:
+    while True:
+        page = (await cluster.call(route, query=fresh(cluster, query) if is_fresh else query)).body
+        yield page
+        if page["next"] is None:
+            return
+        query = query | {"after": page["next"]}
 
 
 def _poll(_: Cluster, seconds: float) -> dict[str, Any]:

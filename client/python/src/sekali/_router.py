@@ -4,10 +4,9 @@ import os
 from functools import lru_cache
 from hashlib import sha256
 
-import httpx
-
 from ._cluster import Cluster
 from ._errors import InvalidRequest, ShardError
+from ._nodes import Headers
 from ._publisher import Publisher
 from ._runtime import Runtime
 from ._settings import Settings
@@ -66,7 +65,7 @@ class Router:
 
 
 class _AnyShard(Cluster):
-    def note_response(self, url: str, headers: httpx.Headers) -> None:
+    def note_response(self, url: str, headers: Headers) -> None:
         """Every node knows the placement, so no single shard must be up to learn it."""
 
 

@@ -10,7 +10,8 @@ import threading
 
 # All other writes are idempotent.
 FENCED = re.compile(
-    r"(?!GET)\w+ /(locks/(acquire|release)|queue/(consume|ack|groups|redrive|discard|replay))"
+    r"(?!GET)\w+ /(locks/(acquire|release)|queue/(consume|ack|groups|redrive|discard|replay)"
+    r"|forget|retention(/change)?)"
 )
 
 

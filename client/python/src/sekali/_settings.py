@@ -53,10 +53,10 @@ def _shards(nodes: Nodes) -> list[list[str]]:
         lists = nodes if all(isinstance(each, list | tuple) for each in nodes) else [nodes]
     if not lists or not all(lists):
         raise ValueError("a list of nodes is empty: give their URLs, or set SEKALI_NODES")
-    return [list(dict.fromkeys(map(_url, urls))) for urls in lists]
+    return [list(dict.fromkeys(map(checked_url, urls))) for urls in lists]
 
 
-def _url(node: object) -> str:
+def checked_url(node: object) -> str:
     text = str(node)
     if "@" in text:
         raise ValueError("the URL of a node must not have credentials; give a token")

@@ -10,18 +10,22 @@ from typing import Any, Self, Unpack
 
 import httpx
 
+from ._counts import CountOptions, Counts, count
 from ._lease import Lock
 from ._lock import LOCK_TTL_SECONDS, Hold
+from ._lookups import Consistency, EventId, TopicSummary, seen, topics
 from ._message import Message
 from ._models import Event, Published, StoredEvent, new_id
-from ._on_threads import OnThreads, run
+from ._on_threads import OnThreads, each_of, run
 from ._publish import publish
 from ._queue import AsyncQueue
 from ._read import EventsOptions, Follower, FollowOptions, Reader
 from ._results import Results
+from ._retention import AsyncRetention
 from ._router import Router
 from ._settings import ATTEMPT_SECONDS, TIMEOUT_SECONDS, Nodes, Settings
 from ._sync_queue import Queue
+from ._sync_retention import Retention
 from ._topic import Topic
 from ._work import Worker
 from ._work_options import Topics, WorkOptions
@@ -49,6 +53,7 @@ class Sekali:
         self._runtime = OnThreads(verify, transport)
         self._router = Router(self._runtime, settings)
         self.queue = Queue(AsyncQueue(self._router))
+        self.retention = Retention(AsyncRetention(self._router))
 
     def publish(
         self,
@@ -92,6 +97,20 @@ class Sekali:
     def follow(self, topic: str = "**", **options: Unpack[FollowOptions]) -> Iterator[StoredEvent]:
         """Iterates without end over new events, or over all from `after` or `since`."""
         return _iterate(Follower(self._router, topic, options))
+
+    def seen(
+        self, ids: Iterable[EventId], *, consistency: Consistency = "local"
+    ) -> list[int | None]:
+        """The position of each `(topic, event_id)`. None means that it was never accepted."""
+        return run(seen(self._router, ids, consistency))
+
+    def topics(self, *, consistency: Consistency = "local") -> Iterator[TopicSummary]:
+        """Iterates over all topics, in the order of their names."""
+        return each_of(topics(self._router, consistency))
+
+    def count(self, topic: str = "**", **options: Unpack[CountOptions]) -> Counts:
+        """Counts the matching events by the values of a field, with percentiles of another."""
+        return run(count(self._router, topic, options))
 
     def work(
         self, topic: Topics, handler: Callable[[Message], Results], **options: Unpack[WorkOptions]

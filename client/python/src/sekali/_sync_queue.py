@@ -1,22 +1,10 @@
 """The calls of _queue.py for the blocking client."""
 
-from collections.abc import Callable, Coroutine, Iterator
-from functools import wraps
-from typing import Any, Concatenate
+from collections.abc import Iterator
 
-from ._on_threads import run
+from ._on_threads import blocking as _blocking
 from ._queue import AsyncConsumerGroup, AsyncQueue
 from ._queue_models import MessageInfo, State
-
-
-def _blocking[**P, T](
-    method: Callable[Concatenate[Any, P], Coroutine[Any, Any, T]],
-) -> Callable[Concatenate[Any, P], T]:
-    @wraps(method)
-    def call(self: Any, /, *arguments: P.args, **options: P.kwargs) -> T:
-        return run(method(self._inner, *arguments, **options))
-
-    return call
 
 
 class ConsumerGroup:

@@ -1,0 +1,68 @@
+"""Keeps the roster current while members come and go.
+
+For a minute after a change, responses carry the members. A client that has not asked for longer
+asks after its next response. When all nodes in use fail, it probes the others.
+"""
+
+import math
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Any
+
+from ._nodes import Failed, Nodes, Request
+from ._runtime import Runtime, Task
+
+MEMBER_NEWS_SECONDS = 60
+# The call that asks waits, because a thread could be caught in a fork that follows the call.
+ASK_MEMBERS_SECONDS_MAX = 1
+PROBE_PAUSE_SECONDS = 1
+
+
+class Discovery:
+    def __init__(self, runtime: Runtime, nodes: Nodes, probe_seconds: float) -> None:
+        self._runtime = runtime
+        self._nodes = nodes
+        self._probe_seconds = probe_seconds
+        self._asked_at = self._probed_at = -math.inf
+        self._probes: dict[str, Task] = {}
+
+    def suspect_change(self) -> None:
+        self._asked_at = -math.inf
+
+    async def after_response(self, node: int, served: Request) -> None:
+        now = self._runtime.monotonic()
+        if now - self._asked_at >= MEMBER_NEWS_SECONDS and not self._runtime.closed:
+            self._asked_at = now
+            seconds = min(ASK_MEMBERS_SECONDS_MAX, served.deadline - now)
+            if seconds > 0 and not await self._ask(node, served.token, seconds, served.address):
+                self._asked_at -= MEMBER_NEWS_SECONDS / 2
+
+    def after_failure(self, node: int, token: str, on_found: Callable[[int], None]) -> None:
+        """No call waits for the probes, so an address that does not work from here costs none."""
+        roster, now = self._nodes.roster, self._runtime.monotonic()
+        roster.failing.add(node)
+        is_due = now - self._probed_at >= PROBE_PAUSE_SECONDS and not self._runtime.closed
+        if is_due and roster.failing.issuperset(roster.in_use):
+            self._probed_at = now
+            running = {url: task for url, task in self._probes.items() if not task.done()}
+            self._probes = running | {
+                url: self._runtime.beside(self._probe(self._nodes.number_of(url), token, on_found))
+                for url in roster.reserves(needs_https=bool(token))
+                if url not in running
+            }
+
+    async def _probe(self, node: int, token: str, on_found: Callable[[int], None]) -> None:
+        if await self._ask(node, token, self._probe_seconds, None):
+            self._nodes.roster.use(node)
+            on_found(node)
+
+    async def _ask(self, node: int, token: str, seconds: float, address: str | None) -> bool:
+        deadline = self._runtime.monotonic() + seconds
+        request = Request("GET /cluster", None, {}, token, None, seconds, deadline, address)
+        with suppress(Failed):
+            body, headers = await self._nodes.send(node, request)
+            members: list[dict[str, Any]] = body.get("members", [])
+            urls = {each["node_id"]: each["url"] for each in members}
+            self._nodes.roster.update(urls, int(headers.get("sekali-applied", 0)))
+            return True
+        return False

@@ -1,0 +1,82 @@
+"""The nodes that a client knows, and which of them it uses. This file sends nothing.
+
+It always uses those that the program has named. The cluster tells the addresses of its other
+members, but they may not work from here. So one is used only after it has responded to a probe.
+A node is a number, which it keeps for good.
+"""
+
+import threading
+from collections.abc import Mapping
+from functools import lru_cache
+
+from ._settings import checked_url
+
+
+class Roster:
+    def __init__(self, urls: list[str]) -> None:
+        self.urls = list(urls)
+        self.given = tuple(range(len(urls)))
+        self.in_use = self.given
+        self.failing: set[int] = set()
+        """Those that have failed since any node has served the client."""
+        self._members: Mapping[str, str | None] = {}
+        self._listed_at = 0
+        self._ids: dict[int, str] = {}
+        self._lock = threading.RLock()
+
+    @property
+    def count(self) -> int:
+        """How many nodes can respond. A named address may have left the cluster."""
+        return min(len(self.in_use), len(self._members) or len(self.in_use))
+
+    def note_id(self, node: int, node_id: str) -> None:
+        self._ids[node] = node_id
+
+    def update(self, members: Mapping[str, str | None], applied_index: int) -> None:
+        """`members` has the URL of each id. A node that lags may lack the newest."""
+        with self._lock:
+            if applied_index < self._listed_at:
+                return
+            self._members = {name: _usable(url) for name, url in members.items()}
+            self._listed_at = applied_index
+            urls = self._members.values()
+            learned = self.in_use[len(self.given) :]
+            self.in_use = (*self.given, *(node for node in learned if self.urls[node] in urls))
+
+    def reserves(self, needs_https: bool) -> list[str]:
+        """The members that are not in use. A token must not reach an unknown program."""
+        ids = [self._ids.get(node) for node in self.given]
+        used = [self.urls[node] for node in self.in_use]
+        return [
+            url
+            for name, url in self._members.items()
+            if url and name not in ids and url not in used
+            if url.startswith("https:") or not needs_https
+        ]
+
+    def use(self, node: int) -> None:
+        with self._lock:
+            if node not in self.in_use and self.urls[node] in self._members.values():
+                self.in_use = (*self.in_use, node)
+
+    def after(self, node: int) -> tuple[int, ...]:
+        """All nodes in use, beginning with the next one."""
+        in_use = self.in_use
+        place = in_use.index(node) + 1 if node in in_use else 0
+        return in_use[place:] + in_use[:place]
+
+    def forget_cluster(self) -> None:
+        with self._lock:
+            self.in_use, self._members, self._listed_at, self._ids = self.given, {}, 0, {}
+
+
+def members_of(header: str) -> dict[str, str | None]:
+    return {name: url for name, _, url in (pair.partition("=") for pair in header.split())}
+
+
+@lru_cache
+def _usable(url: str | None) -> str | None:
+    try:
+        return checked_url(url)
+    except ValueError:
+        return None
