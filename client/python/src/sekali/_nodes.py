@@ -2,6 +2,7 @@
 
 import threading
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import Any
 
 import httpx
@@ -107,9 +108,10 @@ class Nodes:
         if asked.token:
             headers = headers | {"authorization": f"Bearer {asked.token}"}
         try:
-            request = httpx.Request(
-                method, url + path, params=query or None, content=asked.content, headers=headers
+            target = (
+                httpx.URL(url + path, params=query) if asked.query else _url(url + path, **query)
             )
+            request = httpx.Request(method, target, content=asked.content, headers=headers)
         except httpx.InvalidURL as cause:
             raise InvalidRequest("invalid_request", str(cause)) from cause
         timeout = httpx.Timeout(asked.seconds).as_dict()
@@ -156,3 +158,9 @@ class Nodes:
                 seconds = min(seconds, PROXY_RETRY_AFTER_SECONDS_MAX)
             error.facts["retry_after"] = seconds
         raise Failed(error, headers)
+
+
+@lru_cache
+def _url(text: str, **preconditions: str) -> httpx.URL:
+    """Writes repeat a few URLs, and parsing one takes a tenth of a request's time."""
+    return httpx.URL(text, params=preconditions) if preconditions else httpx.URL(text)

@@ -2,6 +2,7 @@
 
 import asyncio
 import inspect
+from collections import deque
 from collections.abc import Callable, Coroutine
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, aclosing
 from ssl import SSLContext
@@ -208,18 +209,34 @@ class _Call:
 
 
 class _Channel:
+    """Each shared call has one, and with an asyncio.Queue it would take a quarter longer."""
+
     def __init__(self) -> None:
-        self._items: asyncio.Queue[Any] = asyncio.Queue()
+        self._items: deque[Any] = deque()
+        self._readers: deque[asyncio.Future[None]] = deque()
 
     def put(self, item: Any) -> None:
-        self._items.put_nowait(item)
+        self._items.append(item)
+        self._wake_reader()
 
     async def get(self, seconds: float | None = None) -> Any:
-        if seconds is None:
-            return await self._items.get()
-        # `asyncio.timeout` would win over an item that arrives in the same turn of the loop.
-        timer = asyncio.get_running_loop().call_later(seconds, self.put, None)
-        try:
-            return await self._items.get()
-        finally:
-            timer.cancel()
+        while not self._items:
+            loop = asyncio.get_running_loop()
+            self._readers.append(woken := loop.create_future())
+            # `asyncio.timeout` would win over an item that arrives in the same turn of the loop.
+            timer = None if seconds is None else loop.call_later(seconds, self.put, None)
+            try:
+                await woken
+            except asyncio.CancelledError:
+                if self._items:
+                    self._wake_reader()
+                raise
+            finally:
+                if timer is not None:
+                    timer.cancel()
+        return self._items.popleft()
+
+    def _wake_reader(self) -> None:
+        while self._readers:
+            if not (reader := self._readers.popleft()).done():
+                return reader.set_result(None)
