@@ -56,6 +56,18 @@ def test_no_call_goes_to_an_address_that_has_not_answered_a_probe():
     assert world.write() == [("n3", "/publish")]
 
 
+def test_after_its_node_is_removed_only_one_call_meets_the_named_one_that_is_down():
+    world = Members("n1", "n2", "n3")
+    world.write()
+    world.up = {"n2", "n3"}
+    *_, (removed, _) = world.write()
+    [kept] = world.up - {removed}
+    world.members, world.has_news = ["n1", kept], True
+    world.write()
+
+    assert [[name for name, _ in world.write()] for _ in "ab"] == [["n1", kept], [kept]]
+
+
 def test_the_news_of_a_response_replace_a_node_unless_that_node_lags():
     world = Members("n1", "n2")
     world.write()

@@ -157,7 +157,7 @@ class Cluster:
 
     def _leave(self, node: int, address: str | None) -> None:
         """Calls that fail together move on by one node and one address, not by one each."""
-        if self._current == node:
+        if self._current == node or self._current not in self.nodes.roster.in_use:
             self._current = self.nodes.roster.after(node)[0]
         self.nodes.addresses[node].leave(address)
 

@@ -1,6 +1,5 @@
 """Sends one request to a node as this client: with its token, its cluster and its session."""
 
-import threading
 from dataclasses import dataclass
 from functools import lru_cache
 from typing import Any
@@ -54,17 +53,16 @@ class Nodes:
         self.session = Session()
         self.foreign: dict[int, int] = {}
         """How often each named node has shown another identity, since any has shown this one."""
-        self.addresses = [Addresses(runtime, httpx.URL(url).host) for url in urls]
+        self.addresses = {
+            node: Addresses(runtime, httpx.URL(url).host) for node, url in self.urls.items()
+        }
         self._runtime = runtime
         self._headers = settings.headers
-        self._lock = threading.RLock()
 
     def number_of(self, url: str) -> int:
-        with self._lock:
-            if url not in self.urls:
-                self.addresses.append(Addresses(self._runtime, httpx.URL(url).host))
-                self.urls.append(url)
-            return self.urls.index(url)
+        node = self.roster.number_of(url)
+        self.addresses.setdefault(node, Addresses(self._runtime, httpx.URL(url).host))
+        return node
 
     def session_for(self, route: str) -> str | None:
         return self.session.text if FENCED.fullmatch(route) else None

@@ -3,18 +3,20 @@
 It always uses those that the program has named. The cluster tells the addresses of its other
 members, but they may not work from here. So one is used only after it has responded to a probe.
 A node is a number, which it keeps for good.
+
+There is no lock, which a fork could copy while it is held. A race costs at most another probe.
 """
 
-import threading
 from collections.abc import Mapping
 from functools import lru_cache
+from itertools import count
 
 from ._settings import checked_url
 
 
 class Roster:
     def __init__(self, urls: list[str]) -> None:
-        self.urls = list(urls)
+        self.urls = dict(enumerate(urls))
         self.given = tuple(range(len(urls)))
         self.in_use = self.given
         self.failing: set[int] = set()
@@ -22,26 +24,31 @@ class Roster:
         self._members: Mapping[str, str | None] = {}
         self._listed_at = 0
         self._ids: dict[int, str] = {}
-        self._lock = threading.RLock()
+        self._numbers = {url: node for node, url in self.urls.items()}
+        self._unused_numbers = count(len(urls))
 
     @property
     def count(self) -> int:
         """How many nodes can respond. A named address may have left the cluster."""
         return min(len(self.in_use), len(self._members) or len(self.in_use))
 
+    def number_of(self, url: str) -> int:
+        node = self._numbers.setdefault(url, next(self._unused_numbers))
+        self.urls[node] = url
+        return node
+
     def note_id(self, node: int, node_id: str) -> None:
         self._ids[node] = node_id
 
     def update(self, members: Mapping[str, str | None], applied_index: int) -> None:
         """`members` has the URL of each id. A node that lags may lack the newest."""
-        with self._lock:
-            if applied_index < self._listed_at:
-                return
-            self._members = {name: _usable(url) for name, url in members.items()}
-            self._listed_at = applied_index
-            urls = self._members.values()
-            learned = self.in_use[len(self.given) :]
-            self.in_use = (*self.given, *(node for node in learned if self.urls[node] in urls))
+        if applied_index < self._listed_at:
+            return
+        self._members = {name: _usable(url) for name, url in members.items()}
+        self._listed_at = applied_index
+        urls = self._members.values()
+        learned = self.in_use[len(self.given) :]
+        self.in_use = (*self.given, *(node for node in learned if self.urls[node] in urls))
 
     def reserves(self, needs_https: bool) -> list[str]:
         """The members that are not in use. A token must not reach an unknown program."""
@@ -55,9 +62,8 @@ class Roster:
         ]
 
     def use(self, node: int) -> None:
-        with self._lock:
-            if node not in self.in_use and self.urls[node] in self._members.values():
-                self.in_use = (*self.in_use, node)
+        if node not in self.in_use and self.urls[node] in self._members.values():
+            self.in_use = (*self.in_use, node)
 
     def after(self, node: int) -> tuple[int, ...]:
         """All nodes in use, beginning with the next one."""
@@ -66,8 +72,7 @@ class Roster:
         return in_use[place:] + in_use[:place]
 
     def forget_cluster(self) -> None:
-        with self._lock:
-            self.in_use, self._members, self._listed_at, self._ids = self.given, {}, 0, {}
+        self.in_use, self._members, self._listed_at, self._ids = self.given, {}, 0, {}
 
 
 def members_of(header: str) -> dict[str, str | None]:
