@@ -258,9 +258,9 @@ def test_a_cancelled_call_leaves_its_request_and_the_others_go_on():
 def test_a_shared_request_stays_small_and_a_large_call_waits_for_none(flavour):
     with Program(flavour) as program:
         _, first, _ = program.occupy()
-        program.line_up("a", "b", "c", payload={"text": "x" * 100_000})
+        program.line_up("a", "b", "c", payload={"text": "x" * 200_000})
 
-        program.call("publish", "a", {"text": "x" * 300_000}, event_id="large")
+        program.call("publish", "a", {"text": "x" * 600_000}, event_id="large")
         assert program.next().ids == ["large"]
         first.store()
         assert program.next().ids == ["a", "b"]

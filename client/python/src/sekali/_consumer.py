@@ -48,7 +48,8 @@ class Consumer:
         self._slots = slots
         self._arrivals = arrivals
         self._is_alone = is_alone
-        self._take_max = half_of(settings.concurrency) if is_alone else settings.concurrency
+        count = settings.concurrency
+        self._take_max = half_of(count, self._runtime) if is_alone else count
         self._refills = Refills(slots, self._take_max)
         self._held: dict[Keeper, set[Job]] = {}
         self._lock = threading.Lock()

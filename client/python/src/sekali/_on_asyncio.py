@@ -26,6 +26,8 @@ PUBLISHES_MAX = 32
 
 
 class OnAsyncio(Runtime):
+    worth_a_request = 16
+
     def __init__(
         self, verify: SSLContext | bool, transport: httpx.AsyncBaseTransport | None
     ) -> None:

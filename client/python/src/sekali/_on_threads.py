@@ -51,6 +51,8 @@ def blocking[**P, T](
 
 
 class OnThreads(Runtime):
+    worth_a_request = 64  # Each step of a request competes with the handlers for the GIL.
+
     def __init__(self, verify: SSLContext | bool, transport: httpx.BaseTransport | None) -> None:
         super().__init__()
         self._given = transport

@@ -39,7 +39,7 @@ class Publisher:
             self._calls.discard(share)
 
     def _half(self) -> int:
-        return min(half_of(len(self._calls)), SHARED_EVENTS_MAX)
+        return min(half_of(len(self._calls), self._cluster.runtime), SHARED_EVENTS_MAX)
 
     async def _send_shared(self, request: SharedRequest[None]) -> Reply:
         return await request.send(

@@ -29,7 +29,7 @@ def result_events(returned: object, group: str, message: Message) -> list[Event]
             rest = f"/{message.key}/{index}" + (f"@{message.replay}" if message.new_results else "")
             fits = len(group + rest) <= NAME_LENGTH_MAX
             prefix = group if fits else sha256(group.encode()).hexdigest()
-            event = replace(event, event_id=prefix + rest)
+            event.event_id = prefix + rest
         events.append(event)
     return events
 

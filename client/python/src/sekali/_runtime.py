@@ -100,6 +100,8 @@ class Runtime(ABC):
     """How often the client was opened again. A call ends with the life in which it began."""
     failure = ""
     """Why the latest attempt has failed, for a report that cannot await the end of its call."""
+    worth_a_request: int
+    """For fewer calls, a second request costs more than its overlap with the first gains."""
     monotonic = staticmethod(time.monotonic)
     wall = staticmethod(time.time)
     # The shared generator may be seeded by the program, which relies on its sequence.

@@ -5,14 +5,14 @@ As in pydantic, unknown fields are ignored, so an older worker can read a newer 
 
 import dataclasses
 import sys
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from datetime import date, datetime
 from decimal import Decimal
 from enum import Enum
 from functools import lru_cache
 from types import NoneType, UnionType
-from typing import Any, Literal, Union, get_args, get_origin, get_type_hints
+from typing import Any, Literal, Union, cast, get_args, get_origin, get_type_hints
 from uuid import UUID
 
 from ._errors import InvalidRequest
@@ -22,6 +22,8 @@ from ._wire import decode, encode
 # Takes a value of JSON and its path.
 Load = Callable[[Any, str], Any]
 
+# Most values have exactly one of these types, and need no search for a model.
+_SCALARS = frozenset({str, int, float, bool, NoneType})
 _FROM_TEXT: dict[type, Callable[[str], object]] = {
     datetime: datetime.fromisoformat,
     date: date.fromisoformat,
@@ -57,6 +59,8 @@ def checked_json(value: object, load: Load, omit_unset: bool = False, path: str 
 
 def without_models(value: Any, path: str = "payload") -> Any:
     """Replaces each model with what a topic of its class would store."""
+    if type(value) in _SCALARS:
+        return value
     if _fields_of(value) is not None:
         return checked_json(value, _own_loader(type(value)), path=path)
     if isinstance(value, dict):
@@ -68,6 +72,8 @@ def without_models(value: Any, path: str = "payload") -> Any:
 
 def dump(value: Any, omit_unset: bool = False) -> Any:
     """Leaves to the encoder what it knows, or refuses."""
+    if type(value) in _SCALARS:
+        return value
     if serializer := getattr(value, "__pydantic_serializer__", None):
         left_out = _unset_in(value) if omit_unset else None
         options = {"by_alias": True, "round_trip": True, "warnings": False}
@@ -114,6 +120,8 @@ def _unset_in(value: Any) -> dict[Any, Any]:
 
 def _need_same(sent: Any, loaded: Any, path: str) -> None:
     """Refuses what JSON changes in silence, such as a masked secret or a one-way alias."""
+    if type(sent) in _SCALARS and sent == loaded:
+        return
     if _fields_of(sent) is not None and (names := _fields_of(loaded)) is not None:
         generic = getattr(loaded, "__pydantic_generic_metadata__", {}).get("origin")
         kind = type(loaded).__name__
@@ -141,10 +149,15 @@ def _need_same(sent: Any, loaded: Any, path: str) -> None:
 
 def _fields_of(value: Any) -> list[str] | None:
     """Those that travel. None unless the value is a model."""
-    if dataclasses.is_dataclass(type(value)):
-        return [each.name for each in dataclasses.fields(value) if each.init]
-    if _is_pydantic(type(value)):
-        return [name for name, each in type(value).model_fields.items() if not each.exclude]
+    return _fields_of_class(cast(Hashable, type(value)))
+
+
+@lru_cache
+def _fields_of_class(kind: Any) -> list[str] | None:
+    if dataclasses.is_dataclass(kind):
+        return [each.name for each in dataclasses.fields(kind) if each.init]
+    if _is_pydantic(kind):
+        return [name for name, each in kind.model_fields.items() if not each.exclude]
     return None
 
 

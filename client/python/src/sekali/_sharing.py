@@ -28,16 +28,14 @@ from ._span import Span
 SHARED_REQUESTS_MAX = 2
 # Calls share only small requests, so that none waits long for the events of others.
 SHARED_EVENTS_MAX = 1_000
-SHARED_BYTES_MAX = 256 * 1024
-# For fewer calls, a second request costs more than its overlap with the first gains.
-WORTH_A_REQUEST = 16
+SHARED_BYTES_MAX = 512 * 1024
 # One call may cause these outages, so the others must not wait for their end.
 _OF_ONE_CALL = ("limit_reached", "upgrading")
 
 
-def half_of(calls: int) -> int:
+def half_of(calls: int, runtime: Runtime) -> int:
     """The program works on the calls of one request while the nodes work on those of the other."""
-    return max(min(calls, WORTH_A_REQUEST), (calls + 1) // 2, 1)
+    return max(min(calls, runtime.worth_a_request), (calls + 1) // 2, 1)
 
 
 class Share[T]:
