@@ -91,6 +91,17 @@ def test_a_token_goes_to_a_learned_address_only_over_https(scheme, asked):
     assert {each.url.host[:2] for each in world.requests} == asked
 
 
+def test_probes_that_fail_become_rarer():
+    world = Members("n1", "n2")
+    world.write()
+    world.up = set()
+
+    with pytest.raises(sekali.Unavailable):
+        world.write()
+
+    assert [each.url.host[:2] for each in world.requests].count("n2") == 5
+
+
 def test_a_named_node_that_has_left_does_not_keep_a_refusal_from_being_final():
     world = Members("n1", "n2")
     world.write()

@@ -15,7 +15,9 @@ from ._runtime import Runtime, Task
 MEMBER_NEWS_SECONDS = 60
 # The call that asks waits, because a thread could be caught in a fork that follows the call.
 ASK_MEMBERS_SECONDS_MAX = 1
-PROBE_PAUSE_SECONDS = 1
+# The pause doubles while probes fail, because a lookup that hangs keeps a thread of asyncio's pool.
+FIRST_PROBE_PAUSE_SECONDS = 1
+PROBE_PAUSE_SECONDS_MAX = 16
 
 
 class Discovery:
@@ -24,6 +26,7 @@ class Discovery:
         self._nodes = nodes
         self._probe_seconds = probe_seconds
         self._asked_at = self._probed_at = -math.inf
+        self._probe_pause = FIRST_PROBE_PAUSE_SECONDS
         self._probes: dict[str, Task] = {}
 
     def suspect_change(self) -> None:
@@ -41,8 +44,11 @@ class Discovery:
         """No call waits for the probes, so an address that does not work from here costs none."""
         roster, now = self._nodes.roster, self._runtime.monotonic()
         roster.failing.add(node)
-        is_due = now - self._probed_at >= PROBE_PAUSE_SECONDS and not self._runtime.closed
+        is_due = now - self._probed_at >= self._probe_pause and not self._runtime.closed
         if is_due and roster.failing.issuperset(roster.in_use):
+            is_same_outage = now - self._probed_at < 2 * PROBE_PAUSE_SECONDS_MAX
+            doubled = min(2 * self._probe_pause, PROBE_PAUSE_SECONDS_MAX)
+            self._probe_pause = doubled if is_same_outage else FIRST_PROBE_PAUSE_SECONDS
             self._probed_at = now
             running = {url: task for url, task in self._probes.items() if not task.done()}
             self._probes = running | {
@@ -54,6 +60,7 @@ class Discovery:
     async def _probe(self, node: int, token: str, on_found: Callable[[int], None]) -> None:
         if await self._ask(node, token, self._probe_seconds, None):
             self._nodes.roster.use(node)
+            self._probe_pause = FIRST_PROBE_PAUSE_SECONDS
             on_found(node)
 
     async def _ask(self, node: int, token: str, seconds: float, address: str | None) -> bool:
