@@ -132,6 +132,10 @@ export const COMMANDS = /** @type {const} */ ({
       ndjson: ['FILE|-', 'publish events, one JSON object per line'],
       csv: 'FILE is a table with a header: publish one event per row; needs --topic and --id-column',
       'id-column': ['NAME', 'with --csv: the column that has the id of each event'],
+      dialect: [
+        'NAME',
+        'with --csv: spreadsheet (quotes), database (the backslashes of PostgreSQL and MySQL) or plain (neither)',
+      ],
       nodes: NODES,
       rate: ['N', 'events per second (as many as possible; or RATE_PER_SEC)'],
       deadline: ['SECONDS', 'how long to retry an event before giving up (30)'],

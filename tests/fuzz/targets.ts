@@ -409,7 +409,12 @@ export const TARGETS: Readonly<Record<string, Target>> = {
     },
   },
   'csv-file': {
-    samples: [CSV, 'sep=;\rOrders;;\r\r"I\rD"; id ;\r1;é;\r;;\r', 'id\ta\n1\t5"\n2\n'],
+    samples: [
+      CSV,
+      'sep=;\rOrders;;\r\r"I\rD"; id ;\r1;é;\r;;\r',
+      'id\ta\n1\t5"\n2\n',
+      'id\ta\n1\t"a""\nb"\n2\t\\N\n3\ta\\\n\\t\n',
+    ],
     // The parser builds an Error for each row of another width, which takes 15 µs.
     bytesMax: MIB / 4,
     parse: async (bytes) => {
@@ -417,7 +422,8 @@ export const TARGETS: Readonly<Record<string, Target>> = {
         yield* chunksOf(bytes)
       }
       const csv = { topic: 'a', source: '', idColumn: 'id', tell() {} }
-      for await (const _ of csvEvents(chunks(), 'a.csv', csv));
+      for (const dialect of [undefined, 'database'] as const)
+        for await (const _ of csvEvents(chunks(), 'a.csv', { ...csv, dialect }));
     },
     refusal: CommandError,
   },

@@ -5,6 +5,8 @@
 
 import { nameFault } from '../../../client/contract/api/topic.ts'
 import type { Source, SourceItem } from '../../shipper/outgoing.ts'
+import { rowsOfAnyDialect } from './csv-dialect.ts'
+import { NULL } from './csv-escapes.ts'
 import {
   CSV_HEAD_BYTES_MAX,
   fieldNameOf,
@@ -13,23 +15,36 @@ import {
   NOT_UTF8,
   widthOf,
 } from './csv-header.ts'
-import { BrokenRow, csvRows, type Row } from './csv-rows.ts'
+import { BrokenRow, csvRows, type Dialect, type Row } from './csv-rows.ts'
 
 export interface CsvOptions {
   readonly topic: string
   readonly source: string
   readonly idColumn: string
+  readonly dialect?: Dialect | undefined
   readonly tell: (text: string) => void
 }
 
 const BYTE_ORDER_MARK = Buffer.from('\ufeff')
-/** A spreadsheet saves a long number as 8.20983E+17, so that different ids become one. */
-const ROUNDED = /^\d(?:[.,]\d+)?E\+\d{2,3}$/
+const CR = 0x0d
+/** Different ids have become one. R's 1e+05 and 1.2e+07 are exact. */
+const ROUNDED = [
+  /^-?\d(?:[.,]\d+)?E\+\d{2,3}$/, // a spreadsheet
+  /^-?\d(?:[.,]\d+)?e\+(?:1[5-9]|[2-9]\d|\d{3})$/, // more digits than a double has
+  /^-?\d[.,]\d{5,}e\+\d\d$/, // printf's %g
+]
+/** NA is Namibia. */
+const NO_VALUE = new Set([
+  ...['NULL', NULL],
+  ...['#N/A', '#REF!', '#VALUE!', '#NAME?', '#DIV/0!', '#NUM!', '#NULL!'],
+])
 
-const idFault = (id: string): string | null =>
-  ROUNDED.test(id)
-    ? `is ${id}, a number that a spreadsheet has rounded; export the ids again, as text`
+function idFault(id: string): string | null {
+  if (NO_VALUE.has(id)) return `is ${id}, which an export writes for a missing value`
+  return ROUNDED.some((form) => form.test(id))
+    ? `is ${id}, a number that a spreadsheet or a script has rounded; export the ids again, as text`
     : nameFault(id)
+}
 
 /** `chunks`: in UTF-8. `name`: that of the file, for messages. */
 export async function* csvEvents(
@@ -39,7 +54,7 @@ export async function* csvEvents(
 ): Source {
   try {
     const head = await headOf(chunks)
-    const header = await findHeader(head, options.idColumn, name)
+    const header = await findHeader(head, options.idColumn, name, options.dialect ?? 'spreadsheet')
     const { row, titles, separators } = header
     if (titles.length > 0)
       options.tell(`${name}: line ${row.line} is the header, and what stands above it is left out`)
@@ -48,7 +63,13 @@ export async function* csvEvents(
       yield* chunks
     }
     const itemOf = rowReader(header, options)
-    for await (const rows of csvRows(rest(), separators, row.lastLine + 1)) {
+    const layout = { separators, endsAtCr: head[row.end - 1] === CR }
+    const dialect = options.dialect ?? dialectOf(header)
+    const batches =
+      dialect === null
+        ? rowsOfAnyDialect(rest(), layout, row.lastLine + 1, fitting(header))
+        : csvRows(rest(), { ...layout, dialect }, row.lastLine + 1)
+    for await (const rows of batches) {
       for (const item of rows.map(itemOf)) if (item !== null) yield item
     }
   } catch (error) {
@@ -61,6 +82,17 @@ export async function* csvEvents(
   } finally {
     await chunks.return(undefined)
   }
+}
+
+/** Null if only the rows can tell. */
+function dialectOf({ separators, row }: Header): Dialect | null {
+  return separators.includes('\t') && !/(?:^|\t)"/.test(row.raw) ? null : 'spreadsheet'
+}
+
+function fitting({ names }: Header): (valueCount: number) => boolean {
+  /** A separator at the end of the header does not ask for one in each row. */
+  const valuesMin = names.findLastIndex(Boolean) + 1
+  return (valueCount) => valuesMin <= valueCount && valueCount <= names.length
 }
 
 /** More than CSV_HEAD_BYTES_MAX, unless the file ends before. */
@@ -78,10 +110,10 @@ async function headOf(chunks: AsyncGenerator<Buffer>): Promise<Buffer> {
 }
 
 /** The function returns null for a row without data. */
-function rowReader({ names }: Header, { topic, source, idColumn }: CsvOptions) {
+function rowReader(header: Header, { topic, source, idColumn }: CsvOptions) {
+  const { names } = header
   const idPlace = names.indexOf(fieldNameOf(idColumn))
-  /** A separator at the end of the header does not ask for one in each row. */
-  const valuesMin = names.findLastIndex(Boolean) + 1
+  const fits = fitting(header)
   const taken = new Set(names)
   const fields = names.map((name, at) => {
     let field = name || `column_${at + 1}`
@@ -95,7 +127,7 @@ function rowReader({ names }: Header, { topic, source, idColumn }: CsvOptions) {
     const bad = (reason: string): SourceItem => ({ type: 'bad', place, reason })
     if (widthOf(row) === 0) return null
     if (!row.isUtf8) return bad(NOT_UTF8)
-    if (values.length < valuesMin || values.length > names.length) {
+    if (!fits(values.length)) {
       const count = values.length === 1 ? '1 value' : `${values.length} values`
       return bad(`has ${count}, but the header has ${names.length}`)
     }
@@ -104,7 +136,9 @@ function rowReader({ names }: Header, { topic, source, idColumn }: CsvOptions) {
     const id = values[idPlace]!.trim()
     const fault = idFault(id)
     if (fault !== null) return bad(`its id, in the column ${JSON.stringify(idColumn)}, ${fault}`)
-    const entries = values.map((value, at) => [fields[at]!, value] as const)
+    const entries = values.map(
+      (value, at) => [fields[at]!, row.isNull?.[at] ? null : value] as const,
+    )
     const payload = Object.fromEntries(entries.filter(([, value], at) => names[at] || value))
     return {
       type: 'event',

@@ -1,7 +1,7 @@
 // Finds the header of a CSV file, and with it the separator: it is the row that has the column of the ids.
 
 import { CommandError } from '../common/args.ts'
-import { BrokenRow, csvRows, type Row } from './csv-rows.ts'
+import { BrokenRow, csvRows, type Dialect, type Row } from './csv-rows.ts'
 
 /** The header must end within so many bytes and rows. */
 export const CSV_HEAD_BYTES_MAX = 64 * 1024
@@ -26,8 +26,15 @@ export const fieldNameOf = (text: string): string =>
   text.trim().toLowerCase().normalize().replaceAll(/\s+/g, '_')
 
 /** `head`: the first bytes of the file. `name`: that of the file, for messages. */
-export async function findHeader(head: Buffer, idColumn: string, name: string): Promise<Header> {
-  const readings = await Promise.all(SEPARATORS.map((separator) => readHead(head, separator)))
+export async function findHeader(
+  head: Buffer,
+  idColumn: string,
+  name: string,
+  dialect: Dialect,
+): Promise<Header> {
+  const readings = await Promise.all(
+    SEPARATORS.map((separator) => readHead(head, separator, dialect)),
+  )
   const candidates = readings
     .flatMap(({ headers }) => headers)
     .sort((one, other) => one.row.line - other.row.line || widthOf(other.row) - widthOf(one.row))
@@ -54,12 +61,16 @@ export async function findHeader(head: Buffer, idColumn: string, name: string): 
 }
 
 /** Each of the first rows, as if it were the header. */
-async function readHead(head: Buffer, separator: string) {
+async function readHead(head: Buffer, separator: string, dialect: Dialect) {
   const headers: Header[] = []
   // In `id, "name"`, the space belongs to the separator.
   const spaced = [`${separator} `, separator]
   try {
-    for await (const rows of csvRows(piecesOf(head), spaced)) {
+    for await (const rows of csvRows(piecesOf(head), {
+      separators: spaced,
+      dialect,
+      endsAtCr: true,
+    })) {
       for (const row of rows) {
         if (headers.length === CSV_HEAD_ROWS_MAX || row.end > CSV_HEAD_BYTES_MAX)
           return { headers, fault: null }

@@ -1,13 +1,24 @@
 // Cuts CSV into rows, and knows the line in which each begins. Memory is limited to one chunk and one row.
 //
-// A quote within an unquoted value is text. Any other wrong quote ends the reading, because behind it
-// nobody knows where a row begins.
+// Where quotes enclose values, a quote within an unquoted value is text. Any other wrong quote ends the
+// reading, because behind it nobody knows where a row begins.
 
 import { isUtf8 } from 'node:buffer'
 import { finished } from 'node:stream/promises'
 import { CsvError, Parser } from 'csv-parse'
+import { goesOn, NULL, rejoined, unescaped } from './csv-escapes.ts'
 
-const CSV_ROW_BYTES_MAX = 1024 * 1024
+export const CSV_ROW_BYTES_MAX = 1024 * 1024
+
+/** How a value can hold a separator: between quotes, behind a backslash, or not at all. */
+export type Dialect = 'spreadsheet' | 'database' | 'plain'
+
+export interface Layout {
+  readonly separators: readonly string[]
+  readonly dialect: Dialect
+  /** Whether a CR alone ends a row. MySQL does not escape one in a value. */
+  readonly endsAtCr: boolean
+}
 
 export interface Row {
   readonly line: number
@@ -16,21 +27,32 @@ export interface Row {
   readonly end: number
   /** Line breaks are '\n', and bytes that are not UTF-8 are U+FFFD. */
   readonly values: readonly string[]
+  /** Which values are a database's NULL. */
+  readonly isNull?: readonly boolean[]
+  /** As in the file, with one character for each byte. Of CRLF at its end, it has only CR. */
+  readonly raw: string
   readonly isUtf8: boolean
 }
+
+type Parsed = { readonly record: readonly string[]; readonly raw: string }
 
 /** The rest of the file cannot be read. The message begins with the line. */
 export class BrokenRow extends Error {}
 
-const UNCLOSED = 'has a quote that is never closed'
-const MISQUOTED =
-  'has a quote that closes within its value, or never; write a quote in a value as ""'
-const TOO_LONG = `begins a row of more than ${CSV_ROW_BYTES_MAX} bytes, or ${UNCLOSED}`
+/** No spreadsheet writes such a row. */
+export class Misquoted extends BrokenRow {}
+
+const IF_TEXT = 'if quotes are text in this file, use --dialect plain or --dialect database'
+const UNCLOSED = `has a quote that is never closed; ${IF_TEXT}`
+const MISQUOTED = `has a quote that closes within its value, or never; write a quote in a value as "", or, ${IF_TEXT}`
+const TOO_LONG = `begins a row of more than ${CSV_ROW_BYTES_MAX} bytes`
+const UNESCAPED =
+  'has a backslash that escapes nothing; if backslashes are text in this file, use --dialect plain or --dialect spreadsheet'
 
 /** Yields the rows of a chunk together. An empty line is a row with one empty value. */
 export async function* csvRows(
   chunks: AsyncIterable<Buffer> | Iterable<Buffer>,
-  separators: readonly string[],
+  { separators, dialect, endsAtCr }: Layout,
   firstLine = 1,
 ): AsyncGenerator<Row[]> {
   const rows: Row[] = []
@@ -38,18 +60,29 @@ export async function* csvRows(
   let line = firstLine
   let end = 0
   const broken = (reason: string) => new BrokenRow(`line ${line} ${reason}`)
+  const hasQuotes = dialect === 'spreadsheet'
+  /** The lines of a database's row so far. */
+  const held: Parsed[] = []
   const parser = new Parser({
     // One character for each byte, so that bytes which are not UTF-8 can be told from U+FFFD.
     encoding: 'latin1',
     delimiter: [...separators],
-    record_delimiter: ['\r\n', '\n', '\r'],
+    record_delimiter: ['\r\n', '\n', ...(endsAtCr || hasQuotes ? ['\r'] : [])],
+    quote: hasQuotes && '"',
     relax_column_count: true,
     relax_quotes: true,
     raw: true,
-    on_record: (parsed, { bytes }) => {
-      const { record, raw } = parsed as unknown as { record: string[]; raw: string }
-      if (isMisquoted(record, raw)) throw broken(MISQUOTED)
-      const row = rowOf(record, raw, line, bytes)
+    on_record: (given, { bytes }) => {
+      const parsed = given as unknown as Parsed
+      if (hasQuotes && isMisquoted(parsed)) throw new Misquoted(`line ${line} ${MISQUOTED}`)
+      if (dialect === 'database') {
+        held.push(parsed)
+        if (goesOn(parsed.record.at(-1)!)) return null
+      }
+      const row =
+        dialect === 'database'
+          ? escapedRowOf(held.splice(0), separators.at(-1)!, line, bytes)
+          : rowOf(parsed, line, hasQuotes ? line + lineBreaksIn(parsed.record) : line, bytes)
       rows.push(row)
       line = row.lastLine + 1
       end = bytes
@@ -65,16 +98,18 @@ export async function* csvRows(
     if (error) throw error
     read += chunk.length
     // The parser's own limit does not count separators.
-    if (read - end > CSV_ROW_BYTES_MAX) throw broken(TOO_LONG)
+    if (read - end > CSV_ROW_BYTES_MAX)
+      throw broken(hasQuotes ? `${TOO_LONG}, or ${UNCLOSED}` : TOO_LONG)
   }
   parser.end()
   const error = await ended
   yield rows
   if (error) throw error instanceof CsvError ? broken(UNCLOSED) : error
+  if (held.length > 0) throw broken(UNESCAPED)
 }
 
 /** Of `"a"b`, the parser keeps both quotes. A value may begin with a quote only if that was escaped. */
-function isMisquoted(record: readonly string[], raw: string): boolean {
+function isMisquoted({ record, raw }: Parsed): boolean {
   let from = 0
   for (const value of record) {
     if (!value.startsWith('"')) continue
@@ -86,15 +121,27 @@ function isMisquoted(record: readonly string[], raw: string): boolean {
   return false
 }
 
-function rowOf(record: readonly string[], raw: string, line: number, end: number): Row {
+const LINE_BREAKS = /\r\n?|\n/g
+
+const lineBreaksIn = (record: readonly string[]): number =>
+  record.reduce((count, value) => count + (value.match(LINE_BREAKS)?.length ?? 0), 0)
+
+function rowOf({ record, raw }: Parsed, line: number, lastLine: number, end: number): Row {
   const isAscii = !/[\x80-\xff]/.test(raw)
-  let lastLine = line
-  const counted = (): string => {
-    lastLine += 1
-    return '\n'
-  }
   const values = record.map((bytes) =>
-    (isAscii ? bytes : Buffer.from(bytes, 'latin1').toString()).replace(/\r\n?|\n/g, counted),
+    (isAscii ? bytes : Buffer.from(bytes, 'latin1').toString()).replace(LINE_BREAKS, '\n'),
   )
-  return { line, lastLine, end, values, isUtf8: isAscii || isUtf8(Buffer.from(raw, 'latin1')) }
+  return { line, lastLine, end, values, raw, isUtf8: isAscii || isUtf8(Buffer.from(raw, 'latin1')) }
+}
+
+function escapedRowOf(lines: readonly Parsed[], separator: string, line: number, end: number): Row {
+  const written = rejoined(
+    lines.map(({ record }) => record),
+    separator,
+  )
+  const record = written.map(unescaped).filter((value) => value !== null)
+  if (record.length < written.length) throw new BrokenRow(`line ${line} ${UNESCAPED}`)
+  const raw = lines.map((one) => one.raw).join('')
+  const isNull = written.map((value) => value === NULL)
+  return { ...rowOf({ record, raw }, line, line + lines.length - 1, end), isNull }
 }

@@ -36,6 +36,7 @@ import { syntheticEvents } from './synthetic.ts'
 const INTERRUPTED = 130
 const DEADLINE_S = 30
 const DEADLINE_S_MAX = 86_400
+const DIALECTS = ['spreadsheet', 'database', 'plain'] as const
 const UNCOMPARED =
   'of the duplicates may be conflicts, and so be discarded. A node tells that only to a client with the right read'
 const DELETED =
@@ -201,7 +202,14 @@ async function openInput(
     if (topic === null) throw new UsageError('--csv needs --topic NAME')
     if (!idColumn?.trim())
       throw new UsageError('--csv needs --id-column NAME, the column that identifies a row')
-    return csvInput(values.lines[0]!, { topic, source, idColumn, tell: cluster.tell }, stop)
+    const dialect = DIALECTS.find((name) => name === values.dialect)
+    if (dialect !== values.dialect)
+      throw new UsageError(`--dialect must be one of ${DIALECTS.join(', ')}`)
+    return csvInput(
+      values.lines[0]!,
+      { topic, source, idColumn, dialect, tell: cluster.tell },
+      stop,
+    )
   }
   const { lines, follow = false, complete, emptied } = values
   const parsing = { isDryRun: values['dry-run'], times: values.parse ? timesOf(values) : undefined }
@@ -276,7 +284,8 @@ function refuseMixture(values: Options): void {
 
 function refuseCsvMixture(values: Options): void {
   if (!values.csv) {
-    if (values['id-column'] !== undefined) throw new UsageError('--id-column needs --csv')
+    const forCsv = (['id-column', 'dialect'] as const).find((name) => values[name] !== undefined)
+    if (forCsv !== undefined) throw new UsageError(`--${forCsv} needs --csv`)
     return
   }
   if (values.lines === undefined)

@@ -43,6 +43,19 @@ test('a table is stored once, however it is saved, and a row that has changed is
   expect((await sekali.get('rows', '3')).payload).toEqual({ id: '3', total: '9' })
 })
 
+test('a table that can be read in two ways is completed with the option that the error names', async () => {
+  const options = ['--csv', '--topic', 'dump', '--id-column', 'id']
+  const dump = 'id\tnote\n1\t"Heroes" (live)\n2\t\\N\n'
+
+  const first = publish(dump, ...options)
+  const second = publish(dump, ...options, '--dialect', 'database')
+
+  expect([first.status, second.status]).toEqual([1, 0])
+  expect(first.stderr).toMatch(/line 3 can be read in two ways.* --dialect database/)
+  expect(second.stdout).toMatch(/^accepted +1\nduplicates +1 .*\nconflicts +0$/m)
+  expect((await sekali.get('dump', '2')).payload).toEqual({ id: '2', note: null })
+})
+
 test('an import names the first events that it discards as conflicts, and exits with 1', () => {
   const totals = Array.from({ length: 30 }, (_, total) => total)
 
@@ -138,6 +151,11 @@ test.each([
   [['--csv', '--id-column', 'id'], '--csv needs --topic'],
   [['--csv', '--topic', 'a'], '--csv needs --id-column'],
   [['--id-column', 'id'], '--id-column needs --csv'],
+  [['--dialect', 'plain', '--lines'], '--dialect needs --csv'],
+  [
+    ['--csv', '--topic', 'a', '--id-column', 'id', '--dialect', 'x'],
+    'one of spreadsheet, database',
+  ],
   [['--follow', '--lines'], 'give its paths to `sekali ship`'],
   [['--url', 'http://127.0.0.1:1'], 'use --nodes'],
   [['--batch=5'], 'no option --batch'],

@@ -1,20 +1,32 @@
 // CSV as spreadsheets and databases write it: which events it gives, and how a wrong row is reported.
 
+import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { textOf } from '../../../../cluster/commands/input/file.ts'
 import { csvEvents } from '../../../../cluster/commands/publish/csv-events.ts'
+import type { Dialect } from '../../../../cluster/commands/publish/csv-rows.ts'
 
 const told: string[] = []
 
 /** Each event as its place, its id and its payload, and each error as its place and its reason. */
-async function read(content: string | Buffer | Iterable<Buffer>, idColumn = 'id') {
+async function read(
+  content: string | Buffer | Iterable<Buffer>,
+  idColumn = 'id',
+  dialect?: Dialect,
+) {
   async function* chunks(): AsyncGenerator<Buffer> {
     yield* typeof content === 'string' || Buffer.isBuffer(content)
       ? [Buffer.from(content)]
       : content
   }
   told.length = 0
-  const options = { topic: 'orders', source: '', idColumn, tell: (text) => void told.push(text) }
+  const options = {
+    topic: 'orders',
+    source: '',
+    idColumn,
+    dialect,
+    tell: (text) => void told.push(text),
+  }
   const items: unknown[][] = []
   for await (const item of csvEvents(textOf(chunks(), 'a.csv'), 'a.csv', options)) {
     if (item.type === 'event') items.push([item.place, item.event.event_id, item.event.payload])
@@ -81,8 +93,8 @@ test('the id has no spaces around it, and the payload loses nothing', async () =
   )
 })
 
-test.each(['1E5', '12e45', '1E10', '8E17', '1e+05'])(
-  'the id %s is not taken for rounded',
+test.each(['1E5', '12e45', '1E10', '8E17', '1e+05', '1.2e+07', 'NA', 'null', '#12'])(
+  'the id %s is taken neither for rounded nor for missing',
   async (id) => {
     expect(await read(`id\n${id}\n`)).toEqual([['line 2', id, { id }]])
   },
@@ -91,8 +103,16 @@ test.each(['1E5', '12e45', '1E10', '8E17', '1e+05'])(
 test.each([
   ['an empty id', ' ,b', 'its id, in the column "id", must not be empty'],
   ['a long id', `${'x'.repeat(256)},b`, 'longer than 255'],
-  ['a rounded id', '8.20983E+17,b', 'is 8.20983E+17, a number that a spreadsheet has rounded'],
+  [
+    'a rounded id',
+    '8.20983E+17,b',
+    'is 8.20983E+17, a number that a spreadsheet or a script has rounded',
+  ],
   ['a rounded id with a decimal comma', '"8,20983E+17",b', 'has rounded'],
+  ['an id that pandas has rounded', '8.209829119461545e+17,b', 'has rounded'],
+  ['a negative rounded id', '-1e+16,b', 'has rounded'],
+  ['an id that awk has rounded', '1.23457e+06,b', 'has rounded'],
+  ...['NULL', '\\N', '#N/A', '#REF!'].map((id) => [`the id ${id}`, `${id},b`, 'a missing value']),
   ['too few values', '2', 'has 1 value, but the header has 2'],
   ['a comma without quotes', '2,Smith,', 'has 3 values, but the header has 2'],
   ['Windows-1252', '2,caf\xe9', 'is not UTF-8'],
@@ -143,4 +163,107 @@ test.each([
 
   expect(await read(endless())).toEqual([['a.csv', expect.stringMatching(/^line 2 begins a row/)]])
   expect(bytes).toBeLessThanOrEqual(2 ** 20)
+})
+
+const sample = (name: string) => readFileSync(new URL(`exports/${name}`, import.meta.url))
+const TWO_WAYS = (line: number) => [
+  'a.csv',
+  expect.stringMatching(new RegExp(`^line ${line} can be read in two ways.* --dialect database`)),
+]
+const payloadsOf = (items: unknown[][]) => items.map((item) => item[2] ?? item)
+
+describe('the real exports of exports/make.sh', () => {
+  const titles: (string | null)[] = JSON.parse(sample('titles.json').toString())
+  const rowsWith = (missing: string | null, tab = '\t') =>
+    titles.map((written, at) => {
+      const title = written?.replace('\r\n', '\n').replace('\t', tab) ?? missing
+      return { id: `${at + 1}`, title, again: title }
+    })
+
+  describe.each([
+    ['postgresql.tsv', null],
+    ['mariadb-batch.tsv', 'NULL'],
+    ['mariadb-outfile.tsv', null],
+  ])('%s', (name, missing) => {
+    test('has the values of the database in its dialect', async () => {
+      expect(payloadsOf(await read(sample(name), 'id', 'database'))).toEqual(rowsWith(missing))
+    })
+
+    test('without a dialect is published up to its first backslash', async () => {
+      const rows = rowsWith(missing).slice(0, 6)
+      expect(payloadsOf(await read(sample(name)))).toEqual([...rows, TWO_WAYS(8)])
+    })
+  })
+
+  test.each([
+    ['postgresql-csv.tsv', '\t'],
+    // A cell of LibreOffice holds no tab.
+    ['libreoffice.tsv', ''],
+    ['libreoffice-utf16-quoted.tsv', ''],
+  ])('%s needs no dialect', async (name, tab) => {
+    for (const dialect of [undefined, 'spreadsheet'] as const)
+      expect(payloadsOf(await read(sample(name), 'id', dialect))).toEqual(rowsWith('', tab))
+  })
+})
+
+describe('a tab-separated file without a dialect', () => {
+  const TSV_START = `id\tnote\n0\t${'x'.repeat(70_000)}\n`
+  /** The rows come byte by byte, behind the bytes that hold the header. */
+  async function notesOf(rows: string, dialect?: Dialect) {
+    const bytes = [...Buffer.from(rows)].map((byte) => Buffer.of(byte))
+    const items = await read([Buffer.from(TSV_START), ...bytes], 'id', dialect)
+    return items.slice(1).map((item) => (item[2] as { note: string } | undefined)?.note ?? item)
+  }
+
+  test.each([
+    ['a quote that closes early', '1\t"Low"\n2\t"Heroes" (live)\n', ['"Low"', '"Heroes" (live)']],
+    ['a doubled quote', '1\t"a, b"\n2\t"5"" disk"\n3\tC:\\temp\n', ['a, b', '5" disk', 'C:\\temp']],
+    ['a line break between quotes', '1\t"a"\r\n2\t"b\r\nc"\r\n', ['a', 'b\nc']],
+    ['a tab between quotes', '1\t"a\tb"\n', ['a\tb']],
+    ['a backslash that is no escape', '1\tC:\\temp\n2\tC:\\Users\n', ['C:\\temp', 'C:\\Users']],
+    ['a path, and later quotes', '1\tC:\\Users\n2\t"a""b"\n', ['C:\\Users', 'a"b']],
+    ['a CR within a value', '1\ta\rb\n', ['a\nb']],
+  ])('shows it by %s', async (_, rows, notes) => {
+    expect(await notesOf(rows)).toEqual(notes)
+  })
+
+  test.each([
+    ['a value in quotes', '2\t"Low"\n'],
+    ['quotes that would merge two rows', '2\t"a\n3\tb"\n'],
+    ['a quote that is never closed', '2\t"a\n3\tb\n'],
+    ['quotes of both kinds', '2\t"a""b"\n3\t"Heroes" (live)\n'],
+    ['a doubled quote beside a NULL', '2\t"a""b"\n3\t\\N\n'],
+    ['an escaped line break between quotes', '2\t"a\\\nb"\n'],
+    ['a CR between quotes, as MySQL leaves it', '2\t"a\rb"\n'],
+    ['a doubled quote beside an escaped line break', '2\t"a""b"\n3\ta\\\nb\n'],
+    ['escaped quotes', '2\t"a \\"b\\" c"\n'],
+    ['an escape', '2\tC:\\temp\n'],
+    ['a NULL', '2\t\\N\n'],
+    ['a backslash that would merge two rows', '2\ta\\\n3\tb\n'],
+  ])('ends at %s, and names the option', async (_, rows) => {
+    expect(await notesOf(`1\ta\n${rows}`)).toEqual(['a', TWO_WAYS(4)])
+  })
+
+  test('is as written with the dialect plain', async () => {
+    expect(await notesOf('1\t"a\n2\t\\N\n3\tb"\n', 'plain')).toEqual(['"a', '\\N', 'b"'])
+  })
+
+  test('loses no row behind those that it has looked at', async () => {
+    const rows = Array.from({ length: 300 }, (_, id) => `${id}\t"${'x'.repeat(5_000)}""\n"\n`)
+
+    const items = await read(['id\tnote\n', ...rows].map((row) => Buffer.from(row)))
+
+    expect(items.map(([place]) => place)).toEqual(rows.map((_, id) => `line ${2 + 2 * id}`))
+  })
+})
+
+test.each([
+  ['a backslash that escapes nothing', '2\tC:\\Users\n3\tc\n', /^line 4 .* --dialect plain/],
+  ['an end within a value', '2\tb\\\n', /^line 4 has a backslash/],
+  ['an endless value', `2\t${`${'x'.repeat(999)}\\\n`.repeat(1_100)}`, /^line 4 begins a row/],
+])("a database's export ends at %s", async (_, rest, reason) => {
+  expect(await read(`id\tnote\n1\ta\\\nb\n${rest}`, 'id', 'database')).toEqual([
+    ['line 2', '1', { id: '1', note: 'a\nb' }],
+    ['a.csv', expect.stringMatching(reason)],
+  ])
 })
