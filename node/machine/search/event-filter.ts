@@ -2,11 +2,13 @@
 
 import { instantOf } from '../../../client/contract/instant.ts'
 import { parseTopicPattern, type TopicPattern } from '../../util/topic-pattern.ts'
-import type { EventCursor } from '../formats/command.ts'
+import { EventCursor } from '../formats/command.ts'
 import { type Condition, conditionOf, evaluate, leavesOf, mayHold } from './conditions.ts'
 import type { Filters } from './filters.ts'
 import type { Leaf } from './leaves.ts'
 import { Needle } from './needle.ts'
+
+const NO_BYTES = Buffer.alloc(0)
 
 export class EventFilter {
   /** False if it asks at most for one topic. */
@@ -73,7 +75,16 @@ export class EventFilter {
     return !event.isStripped && evaluate(this.#condition, this.#holds)
   }
 
-  /** The same for a large event. It yields before each walk of the payload. */
+  /** For a filter that outlives the event, and so must not keep its bytes. It needs no begin(). */
+  matchesAlone(event: EventCursor, position: number): boolean {
+    this.begin(event.bytes.subarray(0, event.end), event.start)
+    const matches = this.matches(event, position)
+    for (const needle of this.#needles) needle.begin(NO_BYTES)
+    this.#current.event = EventCursor.keptAlive
+    return matches
+  }
+
+  /** Like matches(), for a large event. It yields before each walk of the payload. */
   *matchesInSteps(event: EventCursor, position: number): Generator<void, boolean> {
     if (!this.#hasHead(event)) return false
     if (event.isStripped && this.passes > 0) return false

@@ -26,6 +26,10 @@ import { textTokensOf, valueTokensOf } from './tokens.ts'
 export interface Leaf {
   /** Is in the stored bytes of each event for which it holds. */
   readonly needle: Needle | null
+  /** Each event for which it holds has this: within a key or value, as a whole value, or as a name of its own. */
+  readonly sought?: { readonly as: 'part' | 'value' | 'name'; readonly text: string } | undefined
+  /** Each event for which it holds has a number there that is not less (`isLower`) or not greater. */
+  readonly bound?: { readonly path: string; readonly isLower: boolean; readonly limit: number }
   holds(event: EventCursor, position: number): boolean
   /** Null if the column does not matter. */
   testOf(column: Column): ColumnTest | null
@@ -62,6 +66,7 @@ export function fieldLeaf(path: string, test: Test, reading: 'exact' | 'wide'): 
   return {
     need: mayBeEcho || value === '' ? undefined : need,
     needle: needle ?? needleFor(lastKeyOf(path)),
+    ...hintsOf(path, test),
     holds: ({ bytes, payloadAt, end }) => filter.holds(bytes, payloadAt, end),
     testOf(column) {
       const { kind, shape } = column
@@ -72,6 +77,13 @@ export function fieldLeaf(path: string, test: Test, reading: 'exact' | 'wide'): 
       return { isUnsure: true, need: need.map((tokens) => ({ ...tokens, ...pathTokensOf(path) })) }
     },
   }
+}
+
+function hintsOf(path: string, test: Test): Pick<Leaf, 'sought' | 'bound'> {
+  if (test.is === 'present') return { sought: { as: 'part', text: lastKeyOf(path) } }
+  if (test.is === '=') return { sought: { as: 'value', text: test.value } }
+  if (test.is === 'prefix') return { sought: { as: 'part', text: test.value } }
+  return { bound: { path, isLower: test.is.startsWith('>'), limit: Number(test.value) } }
 }
 
 export function nameLeaf(
@@ -97,8 +109,15 @@ export function nameTestLeaf(kind: keyof typeof NAMES, test: Test): Leaf {
   const needle = test.is === '=' || test.is === 'prefix' ? needleFor(test.value) : null
   // Names mostly share their words, so these are not worth a probe.
   const need = test.is === '=' && [{ words: [], ids: valueTokensOf(test.value)[0]!.ids }]
-  return { ...nameLeaf(kind, textTest(test), { needle, ...(need && { need }) }), needle }
+  return {
+    ...nameLeaf(kind, textTest(test), { needle, ...(need && { need }) }),
+    needle,
+    sought: nameIn(test),
+  }
 }
+
+const nameIn = (test: Test): Leaf['sought'] =>
+  test.is === '=' ? { as: 'name', text: test.value } : undefined
 
 /** Only ids with words have a column. For any other, each event must be read. */
 export function idLeaf(test: Test): Leaf {
@@ -108,6 +127,7 @@ export function idLeaf(test: Test): Leaf {
   const ofColumn = { isUnsure: true, ...(hasColumn && { need: [textTokensOf(value)] }) }
   return {
     needle: needleFor(value),
+    sought: nameIn(test),
     holds: (event) => isWanted(event.text(event.eventIdAt, event.sourceAt)),
     testOf: ({ kind }) => (kind === (hasColumn ? 'id' : 'topic') ? ofColumn : null),
   }
@@ -118,6 +138,7 @@ export function containsLeaf(text: string, texts: EventTexts): Leaf {
   const test = textTestOf(text, text, texts)
   return {
     needle: test.needle,
+    sought: { as: 'part', text },
     holds: texts.having(text),
     testOf: (column) => (isOfPayload(column) ? withKeys(column, test, text) : null),
   }
@@ -128,7 +149,9 @@ export function echoGuards(text: string, texts: EventTexts): Leaf[] {
   if (!maySpanMembers(text) || hasEscape(text) || text.includes('\\')) return []
   const words = [...new Set(text.match(/[^\s"{}[\],:]+/g)?.flatMap(caselessRuns))]
   return [...new Set([words.at(-1), longestOf(['', ...words])])].flatMap((word) =>
-    word ? { ...containsLeaf(word, texts), needle: null, holds: () => true } : [],
+    word
+      ? { ...containsLeaf(word, texts), needle: null, sought: undefined, holds: () => true }
+      : [],
   )
 }
 
@@ -140,6 +163,7 @@ export function wordLeaf(text: string, values: EventTexts, copy: EventTexts): Le
   return {
     need: isForLineAsWritten ? undefined : test.need,
     needle: test.needle,
+    sought: { as: 'part', text },
     holds(event, position) {
       const skipped = isForLineAsWritten ? 0 : valuesUpToCopy(event)
       if (has(event, position, skipped)) return true

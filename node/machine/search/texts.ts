@@ -27,7 +27,8 @@ export interface TextsOptions {
 
 export class Texts {
   readonly #options: TextsOptions
-  #buffer = Buffer.allocUnsafe(FIRST_BYTES)
+  /** Many are never read, but live as long as a stream. */
+  #buffer = Buffer.alloc(0)
   #length = 0
 
   constructor(options: TextsOptions) {
@@ -53,7 +54,8 @@ export class Texts {
     // In lower case, a letter of two bytes can have three.
     const start = fold === 'all' ? (to - from) >> 1 : 0
     const room = start + to - from
-    if (this.#buffer.length < room) this.#buffer = Buffer.allocUnsafeSlow(room)
+    if (this.#buffer.length < room)
+      this.#buffer = Buffer.allocUnsafeSlow(Math.max(room, FIRST_BYTES))
     const out = this.#buffer
     let end = start
     for (let at = from; at < to; at++) {

@@ -62,17 +62,23 @@ const LOWER = IN_TEXT.map((_, byte) => (byte >= 0x41 && byte <= 0x5a ? byte | 0x
 
 export const isNumeral = (byte: number): boolean => (IN_TEXT[byte]! & IS_NUMERAL) !== 0
 
+/** By which of its flags a trigram is a word. Stored tokens are without numerals. */
+const WORD_FLAGS = { stored: IS_TEXT | IS_NUMERAL, 'with numerals': IS_TEXT }
+type Words = keyof typeof WORD_FLAGS
+
 const FOLDED = { withKeys: true, fold: 'all' } as const
 const queries = new Texts(FOLDED)
 
 export class Tokenizer {
   readonly #sinks: TextSinks
+  readonly #wordFlags: number
   readonly #coloured = new Texts({ ...FOLDED, withColours: true })
   readonly #uncoloured = new Texts(FOLDED)
   /** `\u0041` is the longest spelling of a byte. */
   readonly #unescaped = Buffer.allocUnsafe(6 * WHOLE_BYTES_MAX + 2)
 
-  constructor(sinks: TextSinks) {
+  constructor(sinks: TextSinks, words: Words = 'stored') {
+    this.#wordFlags = WORD_FLAGS[words]
     this.#sinks = sinks
   }
 
@@ -90,11 +96,11 @@ export class Tokenizer {
 
   #addTexts(json: Uint8Array, from: number, to: number): void {
     // Most values are ASCII without escapes, and are read as they are stored.
-    if (addTextTokens(json, from, to, IN_JSON, this.#sinks)) return
+    if (addTextTokens(json, from, to, IN_JSON, this.#sinks, this.#wordFlags)) return
     for (const texts of [this.#coloured, this.#uncoloured]) {
       texts.read(json, from, to)
       const { folded } = texts
-      addTextTokens(folded, 0, folded.length, IN_TEXT, this.#sinks)
+      addTextTokens(folded, 0, folded.length, IN_TEXT, this.#sinks, this.#wordFlags)
       if (!folded.includes(ESCAPE) && !folded.includes('\\u001b')) return
     }
   }
@@ -112,10 +118,10 @@ export class Tokenizer {
 const beginsScalar = (byte: number): boolean => byte === QUOTE || !isPunctuation(byte)
 
 /** A key or value that contains this text, in any case, has them all. */
-export function textTokensOf(text: string): TextTokens {
+export function textTokensOf(text: string, words: Words = 'stored'): TextTokens {
   const found = { words: new Set<number>(), ids: new Set<number>() }
   const folded = queries.wanted(text)
-  addTextTokens(folded, 0, folded.length, IN_TEXT, found)
+  addTextTokens(folded, 0, folded.length, IN_TEXT, found, WORD_FLAGS[words])
   // From the end, because ids often share their beginnings.
   const spread = (tokens: ReadonlySet<number>, most: number): number[] =>
     [...tokens].reverse().filter((_, place) => place % Math.ceil(tokens.size / most) === 0)
@@ -157,6 +163,7 @@ function addTextTokens(
   to: number,
   kinds: Uint8Array,
   { words, ids }: TextSinks,
+  wordFlags: number,
 ): boolean {
   // The last eight bytes.
   let older = 0
@@ -171,7 +178,7 @@ function addTextTokens(
     if (flags === IS_UNFOLDED) return false
     older = (older << 8) | (newer >>> 24)
     newer = (newer << 8) | LOWER[bytes[at]!]!
-    if ((flags & second & third & (IS_TEXT | IS_NUMERAL)) === IS_TEXT) words.add(newer & 0xffffff)
+    if ((flags & second & third & wordFlags) === IS_TEXT) words.add(newer & 0xffffff)
     third = second
     second = flags
     if (bytes[at] === DOT && digits > 0 && addAddressToken(bytes, at - 1, to, ids))

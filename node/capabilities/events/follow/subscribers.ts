@@ -7,8 +7,7 @@
 //   full     The connection of the subscriber takes no more data for now. The node sends nothing
 //            until the connection takes data again.
 //
-// A subscriber with filters gets all its events from pages, which it reads in the search lane. While it
-// is live, an event of its topics only makes it fall behind.
+// Each new event is read once for all live subscribers. One with filters reads its pages in the search lane.
 
 import { STREAM_HEARTBEAT_MS } from '../../../../client/contract/api/limits.ts'
 import { SekaliError } from '../../../../client/errors.ts'
@@ -22,10 +21,11 @@ import { stackOf } from '../../../util/stack.ts'
 import { type LaneAccount, laneAccount, type SearchLane } from '../search/lane.ts'
 import { Channel } from './channel.ts'
 import { Currency } from './currency.ts'
+import { FilterRouter } from './filter-router.ts'
 import { Losses, type LossWatch } from './losses.ts'
 import { SendingTurn } from './sending-turn.ts'
 import type { Sink, Subscription, Wanted } from './sink.ts'
-import { type EventFormat, NOTICE } from './stream-text.ts'
+import type { EventFormat } from './stream-text.ts'
 import { TopicRouter } from './topic-router.ts'
 
 const BLOCK_BYTES = 256 * 1024
@@ -63,7 +63,6 @@ interface Subscriber {
   readonly format: EventFormat
   readonly sink: Sink
   channel: Channel<Subscriber>
-  readonly channelKey: string
   state: State
   position: number | null
   /** The last position of this node when the subscriber came. */
@@ -79,13 +78,14 @@ export class Subscribers {
   readonly #waiting = new Set<Subscriber>()
   readonly #behind: Subscriber[] = []
   readonly #channels = new Map<string, Channel<Subscriber>>()
-  readonly #router = new TopicRouter<Subscriber>()
+  readonly #router = new TopicRouter<Channel<Subscriber>>()
+  readonly #filterRouter = new FilterRouter<Subscriber>()
   #livePosition = 0
   #liveCount = 0
   #sendNewRuns = false
   #sendUpToRuns = false
   /** Events after #livePosition may be routed already, so a subscriber that went live now would miss them. */
-  #tellLiveRuns = false
+  #isRouting = false
   #nextSendMs = 0
   #nextIdleCheckMs = 0
   #earliestDeadlineMs = Number.POSITIVE_INFINITY
@@ -123,7 +123,6 @@ export class Subscribers {
   add(wanted: Wanted, sink: Sink): Subscription {
     const { topic, after, format, deadlineMs = Number.POSITIVE_INFINITY } = wanted
     this.#refuseIfFull()
-    const liveFormat = wanted.filters === undefined ? format : NOTICE
     const subscriber: Subscriber = {
       topic,
       filters: wanted.filters,
@@ -131,8 +130,7 @@ export class Subscribers {
       hasCaughtUp: after === null,
       format,
       sink,
-      channel: new Channel(topic, liveFormat),
-      channelKey: JSON.stringify([liveFormat.name, topic]),
+      channel: new Channel(topic, format, wanted.filters),
       state: 'waits',
       position: after,
       storedAtStart: this.#newestReadable() ?? 0,
@@ -221,7 +219,7 @@ export class Subscribers {
     }
     const { position } = subscriber
     if (last === null || position === null) this.#wait(subscriber)
-    else if (position === this.#livePosition && !this.#tellLiveRuns) this.#goLive(subscriber)
+    else if (position === this.#livePosition && !this.#isRouting) this.#goLive(subscriber)
     else if (position < Math.min(this.#livePosition, last)) this.#fallBehind(subscriber)
     else this.#wait(subscriber)
   }
@@ -233,11 +231,11 @@ export class Subscribers {
   }
 
   #goLive(subscriber: Subscriber): void {
-    const { channel, channelKey } = subscriber
-    const shared = this.#channels.get(channelKey)
+    const { channel } = subscriber
+    const shared = this.#channels.get(channel.key)
     if (shared === undefined) {
-      this.#channels.set(channelKey, channel)
-      this.#router.add(channel)
+      this.#channels.set(channel.key, channel)
+      this.#routerOf(channel).add(channel)
     } else subscriber.channel = shared
     subscriber.channel.members.add(subscriber)
     subscriber.state = 'live'
@@ -245,14 +243,18 @@ export class Subscribers {
   }
 
   #leaveLive(subscriber: Subscriber): void {
-    const { channel, channelKey } = subscriber
+    const { channel } = subscriber
     subscriber.position = this.#livePosition
     this.#liveCount -= 1
     channel.members.delete(subscriber)
     if (channel.members.size > 0) return
-    this.#channels.delete(channelKey)
-    this.#router.delete(channel)
+    this.#channels.delete(channel.key)
+    this.#routerOf(channel).delete(channel)
     channel.take()
+  }
+
+  #routerOf({ search }: Channel<Subscriber>) {
+    return search === undefined ? this.#router : this.#filterRouter
   }
 
   #fallBehind(subscriber: Subscriber): void {
@@ -291,6 +293,7 @@ export class Subscribers {
       this.#failed(error, live)
     }
     this.#sendNewRuns = false
+    this.#isRouting = false
     const gatherMs = Math.floor((this.#liveCount * 1_000) / SENDS_PER_SECOND)
     this.#nextSendMs = this.#options.monotonicMs() + gatherMs
     this.#continueWaiting()
@@ -306,6 +309,7 @@ export class Subscribers {
     // A block leaves out forgotten events, so a gap in the positions shows a loss.
     const isNewGap = (next: number) => next > previous + 1 && cuts.version !== checkedVersion
     this.#turn.begin()
+    this.#filterRouter.beginBlock()
     for (const { cursor, position } of block.events()) {
       if (isNewGap(position)) {
         checkedVersion = cuts.version
@@ -318,9 +322,17 @@ export class Subscribers {
         await this.#turn.next()
         if (this.#liveCount === 0) return
       }
+      this.#isRouting = true
+      let channels = this.#router.sortedByFormat(cursor)
+      if (!this.#filterRouter.isEmpty) {
+        const tests = this.#filterRouter.route(cursor, position)
+        let step = tests.next()
+        for (; !step.done; step = tests.next()) if (this.#turn.isOver) await this.#turn.next()
+        channels = channels.concat(step.value)
+      }
       let format: EventFormat | null = null
       let rendered: Uint8Array = cursor.bytes
-      for (const channel of this.#router.channelsSortedByFormat(cursor)) {
+      for (const channel of channels) {
         if (channel.format !== format) {
           format = channel.format
           rendered = format.render(cursor, position)
@@ -335,14 +347,10 @@ export class Subscribers {
   }
 
   async #tellLive(): Promise<void> {
-    this.#tellLiveRuns = true
-    try {
-      for (const subscriber of [...this.#all]) {
-        if (subscriber.state !== 'live' || this.#losses.isCurrent(subscriber.watch)) continue
-        await this.#tellLoss(subscriber, this.#livePosition)
-      }
-    } finally {
-      this.#tellLiveRuns = false
+    this.#isRouting = true
+    for (const subscriber of [...this.#all]) {
+      if (subscriber.state !== 'live' || this.#losses.isCurrent(subscriber.watch)) continue
+      await this.#tellLoss(subscriber, this.#livePosition)
     }
   }
 
@@ -355,6 +363,7 @@ export class Subscribers {
   async #sendUpTo(position: number, touched: Set<Channel<Subscriber>>): Promise<void> {
     const previousPosition = this.#livePosition
     this.#livePosition = position
+    this.#isRouting = false
     this.#sendUpToRuns = true
     const batches = [...touched].map((channel) => ({
       parts: channel.take(),
@@ -364,7 +373,7 @@ export class Subscribers {
     touched.clear()
     try {
       for (const { parts, members } of batches) {
-        const events = parts.length === 1 ? parts[0]! : Buffer.concat(parts)
+        const events = parts && (parts.length === 1 ? parts[0]! : Buffer.concat(parts))
         for (const subscriber of members) {
           this.#turn.sends += 1
           if (this.#turn.isOver) await this.#turn.next()
@@ -376,9 +385,10 @@ export class Subscribers {
     }
   }
 
-  #sendTo(subscriber: Subscriber, events: Uint8Array, previousPosition: number): void {
+  /** `events`: null if its channel was skipped. */
+  #sendTo(subscriber: Subscriber, events: Uint8Array | null, previousPosition: number): void {
     if (subscriber.state !== 'live') return
-    if (subscriber.filters !== undefined || this.#options.isMemoryFull()) {
+    if (events === null || this.#options.isMemoryFull()) {
       this.#leaveLive(subscriber)
       subscriber.position = previousPosition
       this.#fallBehind(subscriber)

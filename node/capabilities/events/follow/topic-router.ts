@@ -7,14 +7,16 @@ import type { Channel } from './channel.ts'
 
 const KEPT_MAX = 100_000
 
+export type Route = Pick<Channel<unknown>, 'pattern' | 'format'>
+
 type TopicPlace = Pick<EventCursor, 'bytes' | 'topicAt' | 'eventIdAt'>
 
-export class TopicRouter<Member> {
-  readonly #root: Level<Member> = { next: new Map(), channels: new Set() }
-  readonly #kept = new Map<string, readonly Channel<Member>[]>()
+export class TopicRouter<Target extends Route> {
+  readonly #root: Level<Target> = { next: new Map(), channels: new Set() }
+  readonly #kept = new Map<string, readonly Target[]>()
   #keptCount = 0
 
-  add(channel: Channel<Member>): void {
+  add(channel: Target): void {
     let level = this.#root
     for (const name of channel.pattern.fixed) {
       let next = level.next.get(name)
@@ -28,18 +30,18 @@ export class TopicRouter<Member> {
     this.#forget()
   }
 
-  delete(channel: Channel<Member>): void {
+  delete(channel: Target): void {
     remove(this.#root, channel, 0)
     this.#forget()
   }
 
-  channelsSortedByFormat({ bytes, topicAt, eventIdAt }: TopicPlace): readonly Channel<Member>[] {
+  sortedByFormat({ bytes, topicAt, eventIdAt }: TopicPlace): readonly Target[] {
     const text = Buffer.from(bytes.buffer, bytes.byteOffset + topicAt, eventIdAt - topicAt)
     const key = text.toString('latin1')
     const kept = this.#kept.get(key)
     if (kept !== undefined) return kept
     const topic = text.toString()
-    const candidates: Channel<Member>[] = []
+    const candidates: Target[] = []
     collectCandidates(this.#root, levelsOf(topic), 0, candidates)
     const found = candidates
       .filter(({ pattern }) => pattern.matches(topic))
@@ -56,16 +58,16 @@ export class TopicRouter<Member> {
   }
 }
 
-interface Level<Member> {
-  readonly next: Map<string, Level<Member>>
-  readonly channels: Set<Channel<Member>>
+interface Level<Target> {
+  readonly next: Map<string, Level<Target>>
+  readonly channels: Set<Target>
 }
 
-function collectCandidates<Member>(
-  level: Level<Member>,
+function collectCandidates<Target>(
+  level: Level<Target>,
   names: readonly string[],
   depth: number,
-  found: Channel<Member>[],
+  found: Target[],
 ): void {
   for (const channel of level.channels) found.push(channel)
   if (depth === names.length) return
@@ -75,7 +77,7 @@ function collectCandidates<Member>(
   }
 }
 
-function remove<Member>(level: Level<Member>, channel: Channel<Member>, depth: number): void {
+function remove<Target extends Route>(level: Level<Target>, channel: Target, depth: number): void {
   const name = channel.pattern.fixed[depth]
   if (name === undefined) {
     level.channels.delete(channel)

@@ -9,7 +9,10 @@ import { TimePage } from '../../../../../node/capabilities/events/search/time-pa
 import { readPublish } from '../../../../../node/front/ingest/read-publish.ts'
 import { encodeCommand } from '../../../../../node/machine/formats/command.ts'
 import { eventJson } from '../../../../../node/machine/formats/event-json.ts'
+import { Anchors, demandOf } from '../../../../../node/machine/search/anchors.ts'
+import { EventFilter } from '../../../../../node/machine/search/event-filter.ts'
 import { Needle } from '../../../../../node/machine/search/needle.ts'
+import { EventRanges } from '../../../../../node/machine/search/number-bounds.ts'
 import { storedSegments, wrongSegments } from '../../../../node/machine/columns/wrong-segments.ts'
 import { ForgettingNode } from '../../../../node/machine/events/forgetting-node.ts'
 import { TERM } from '../../../../node/machine/events/logs.ts'
@@ -378,6 +381,47 @@ test('a search equals a plain scan, and columns are those of what their position
   expect(seen.matches).toBeGreaterThan(1_000)
   expect(seen.byLanguage).toBeGreaterThan(1_000)
   expect(seen.summaries).toBeGreaterThan(200)
+}, 600_000)
+
+test('a live filter equals a plain scan, and each match is within its bounds and has any choice of its anchors', async () => {
+  let anchored = 0
+  const events = fc.array(event, { minLength: 5, maxLength: 11 })
+  const queries = fc.array(fc.oneof(query, languageQuery), { minLength: 16, maxLength: 16 })
+  const property = fc.property(events, queries, async (publish, queries) => {
+    const history = new History()
+    await history.open()
+    await history.take({ publish })
+    const all = await history.all()
+    const sure = all.slice(0, 3).flatMap(queriesFor)
+    const looser = sure.flatMap(({ q }) => {
+      if (q?.path === undefined) return []
+      const tests = LITERALS.includes(q.test.value) && /\d/.test(q.test.value) ? ['>=', '<='] : []
+      return [...tests, 'prefix', '*'].map((is) => ({ q: { ...q, test: { ...q.test, is } } }))
+    })
+    for (const query of [...queries, ...sure, ...looser]) {
+      const filters = filtersOf(query)
+      const [filter, anchors, demand] = [new EventFilter(filters), new Anchors(), demandOf(filters)]
+      // Each time, other anchors are the rarest.
+      const choices = Array.from({ length: 24 }, () => anchors.add(demand)).filter(Boolean)
+      const block = await history.node.machine.block(0, Infinity)
+      for (const { cursor, position } of block.events()) {
+        const name = `${JSON.stringify(query)} ${String(eventJson(cursor, position))}`
+        const matches = plainMatch(all[position - 1], query)
+        expect(filter.matchesAlone(cursor, position), name).toBe(matches)
+        if (matches) expect(demand.bounds?.(new EventRanges(cursor)), name).not.toBe(false)
+        if (!matches || choices.length === 0) continue
+        const found = anchors.in(cursor)
+        expect(
+          choices.filter((choice) => !choice.some((one) => found.has(one))),
+          name,
+        ).toEqual([])
+        anchored += 1
+      }
+    }
+  })
+  await fc.assert(property, { numRuns: Number(process.env.SEARCH_RUNS ?? 60) })
+
+  expect(anchored).toBeGreaterThan(300)
 }, 600_000)
 
 test('a text is found wherever it lies in a large group', () => {

@@ -34,7 +34,7 @@ test('any filters, some of them gone again, and any topics', async () =>
       fc.array(fc.tuple(fc.option(pattern), fc.boolean(), fc.boolean()), { maxLength: 20 }),
       fc.array(topic, { minLength: 1, maxLength: 5 }),
       (filters, topics) => {
-        const router = new TopicRouter<never>()
+        const router = new TopicRouter<Channel<never>>()
         const channels = filters.map(([filter, asNotice, goes]) => {
           const channel = new Channel<never>(filter, asNotice ? NOTICE : EVENT_STREAM)
           router.add(channel)
@@ -43,7 +43,7 @@ test('any filters, some of them gone again, and any topics', async () =>
         for (const { channel, goes } of channels) if (goes) router.delete(channel)
 
         for (const name of topics) {
-          const found = router.channelsSortedByFormat(walkOn(name))
+          const found = router.sortedByFormat(walkOn(name))
           const expected = channels
             .filter(({ goes }) => !goes)
             .filter(({ filter }) => filter === null || parseTopicPattern(filter).matches(name))

@@ -1,10 +1,13 @@
 // Those who follow, without a socket: what each is given, in which order, and what happens when it takes no more, the node
 // lags, or its store is built again.
 
-import { beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test, vi } from 'vitest'
+import { parseQuery } from '../../../../../../client/contract/query/query.mjs'
 import type { Sink, Subscription } from '../../../../../../node/capabilities/events/follow/sink.ts'
 import { EVENT_STREAM } from '../../../../../../node/capabilities/events/follow/stream-text.ts'
 import { Subscribers } from '../../../../../../node/capabilities/events/follow/subscribers.ts'
+import { EventFilter } from '../../../../../../node/machine/search/event-filter.ts'
+import type { Filters } from '../../../../../../node/machine/search/filters.ts'
 import { parseTopicPattern } from '../../../../../../node/util/topic-pattern.ts'
 import {
   FOUNDING_ENTRIES,
@@ -40,8 +43,13 @@ class Reader implements Sink {
   full = false
   readonly following: Subscription
 
-  constructor(topic: string | null, after: number | null, subscribers = node.subscribers) {
-    this.following = subscribers.add({ topic, after, format: EVENT_STREAM }, this)
+  constructor(
+    topic: string | null,
+    after: number | null,
+    subscribers = node.subscribers,
+    filters?: Filters,
+  ) {
+    this.following = subscribers.add({ topic, after, format: EVENT_STREAM, filters }, this)
   }
 
   begin(position: number): void {
@@ -495,6 +503,153 @@ test('the terms of a filtered stream take turns with other work within one large
   await reader.has(1)
 
   expect(slices).toBeGreaterThan(16)
+})
+
+describe('readers with filters', () => {
+  let ids = 0
+  const publishAll = (payloads: object[], topic = 'orders') =>
+    node.publish(payloads.map((payload) => ({ topic, event_id: `${ids++}`, payload })))
+  const q = (text: string): Filters => ({ query: parseQuery(text) })
+  const follow = (filters: Filters, after: number | null = null, subscribers = node.subscribers) =>
+    new Reader('orders', after, subscribers, filters)
+
+  /** Each look at its clock ends the turn, so it pauses before each test. */
+  function pausingSubscribers() {
+    let nowMs = 0
+    const later = (step) => new Promise(setImmediate).then(step)
+    return new Subscribers({
+      backend: node.backend,
+      lane: { run: later, later },
+      turns: { run: later },
+      monotonicMs: () => (nowMs += 10),
+      isMemoryFull: () => false,
+      subscribersMax: 1_000,
+      log: node.api.log,
+    })
+  }
+
+  test.each<[string, (n: number) => Filters]>([
+    ['a field', (n) => ({ where: ['kind:order', `user:u${n}`] })],
+    ['a number', (n) => q(`n:${n} OR n:-${n}`)],
+    ['a range', (n) => q(`(n:>${n - 1} n:<=${n}) OR n:<0`)],
+    ['a text', (n) => ({ contains: [`for user-${n}.`] })],
+    ['a word', (n) => q(`user-${n}. -refund`)],
+    ['a source', (n) => ({ source: `shop-${n}` })],
+    ['a host', (n) => q(`host:web-${n}`)],
+  ])('that differ in %s share one read, and few are tested for an event', async (_, filtersOf) => {
+    const users = range(100, 399)
+    const readers = users.map((n) => follow(filtersOf(n)))
+    await settled()
+    const { events } = node.backend
+    const [blocks, pages] = [vi.spyOn(events, 'block'), vi.spyOn(events, 'page')]
+    using tests = vi.spyOn(EventFilter.prototype, 'matches')
+
+    await node.publish(
+      users.map((n) => ({
+        ...{ topic: 'orders', event_id: `${n}`, source: `shop-${n}` },
+        payload: { kind: 'order', user: `u${n}`, n, text: `for user-${n}.`, host: `web-${n}` },
+      })),
+    )
+    await Promise.all(readers.map((reader) => reader.has(1)))
+
+    expect(readers.map(({ positions }) => positions)).toEqual(range(1, 300).map((at) => [at]))
+    expect([blocks.mock.calls.length, pages.mock.calls.length]).toEqual([1, 0])
+    expect(tests.mock.calls.length).toBeLessThan(20 * users.length)
+  })
+
+  test('that are too expensive read their own pages, and the others stay live', async () => {
+    const terms = range(1, 20)
+      .map((n) => `-no${n}`)
+      .join(' ')
+    const costly = range(1, 12).map((n) => follow(q(`${terms} -not${n}`)))
+    const cheap = follow({ where: ['user:ana'] })
+    await settled()
+    const pages = vi.spyOn(node.backend.events, 'page')
+
+    await publishAll([{ user: 'bo' }, { user: 'ana', text: 'x'.repeat(200_000) }, { user: 'no1' }])
+    await vi.waitUntil(
+      () => [...costly, cheap].every(({ positions }) => positions.includes(2)),
+      20_000,
+    )
+
+    expect(cheap.positions).toEqual([2])
+    for (const reader of costly) expect(reader.positions).toEqual([1, 2])
+    expect(pages).toHaveBeenCalled()
+    expect(pages.mock.calls.filter(([{ where }]) => where !== undefined)).toEqual([])
+  })
+
+  test('get no event that is erased before it is read, and are told', async () => {
+    const readers = range(1, 6).map((n) => follow({ where: [`n:${n}`] }))
+    await settled()
+    const { events } = node.backend
+    const block = events.block.bind(events)
+    events.block = async (...asked) => {
+      events.block = block
+      const headers = { 'content-type': 'application/json' }
+      await node.request('/forget', { method: 'POST', headers, body: '{"topic":"orders"}' })
+      return block(...asked)
+    }
+
+    await publishAll([{ n: 1 }, { n: 2 }])
+    await turnsUntil(() => readers[0]!.losses.length > 0)
+    await publishAll([{ n: 1 }])
+    await readers[0]!.has(1)
+
+    expect(readers[0]).toMatchObject({ positions: [3], losses: [[0, 2]] })
+    expect(readers[1]).toMatchObject({ positions: [], losses: [[0, 2]] })
+  })
+
+  test('that come, go, stop and go on between any two tests have exactly what matches', async () => {
+    const step = fc.oneof(
+      fc.record({ publish: fc.array(fc.nat(7), { minLength: 1, maxLength: 6 }) }),
+      fc.record({ user: fc.nat(7), after: fc.option(fc.nat(20)) }),
+      fc.record({ who: fc.nat(), act: fc.constantFrom('fill', 'resume', 'close') }),
+      fc.record({ turns: fc.nat(4) }),
+    )
+    await fc.assert(
+      fc.property(fc.array(step, { minLength: 30, maxLength: 60 }), async (steps) => {
+        node = await startNode()
+        const subscribers = pausingSubscribers()
+        const published: number[] = []
+        const readers: { reader: Reader; user: number; after: number | null }[] = []
+        const start = [0, 1, 2, 3, 4].map((user) => ({ user, after: null }))
+        for (const one of [...start, ...steps]) {
+          if ('publish' in one) {
+            published.push(...one.publish)
+            await publishAll(one.publish.map((user) => ({ user })))
+          } else if ('user' in one) {
+            const reader = follow({ where: [`user:${one.user}`] }, one.after, subscribers)
+            readers.push({ ...one, reader })
+          } else if ('turns' in one) {
+            for (const _ of range(0, one.turns)) await new Promise(setImmediate)
+          } else if (readers.length > 1) {
+            const at = one.who % readers.length
+            const { reader } = readers[at]!
+            reader.full = one.act === 'fill'
+            if (one.act === 'resume') reader.following.resume()
+            if (one.act === 'close') readers.splice(at, 1)[0]!.reader.following.close()
+          }
+        }
+        for (const { reader } of readers) {
+          reader.full = false
+          reader.following.resume()
+        }
+        await turns()
+        // Each reader then has a last event.
+        const ends = range(0, 31).map((n) => n % 8)
+        published.push(...ends)
+        await publishAll(ends.map((user) => ({ user })))
+
+        for (const { reader, user, after } of readers) {
+          await turnsUntil(() => reader.positions.includes(published.lastIndexOf(user) + 1))
+          const all = range((after ?? reader.begins[0]!) + 1, published.length)
+          expect(reader.positions).toEqual(all.filter((at) => published[at - 1] === user))
+        }
+        await node.stop()
+      }),
+      { numRuns: 30 },
+    )
+  })
 })
 
 describe('a store that is built again', () => {

@@ -153,7 +153,7 @@ describe('a stream with filters', () => {
     expect(node.subscribers.liveCount).toBe(2)
   })
 
-  test('reads nothing while only other topics get events', async () => {
+  test('reads no page for a new event', async () => {
     const { node, get, publish } = await listen()
     const [filtered, all] = await Promise.all([
       get('/subscribe?topic=logs&contains=err'),
@@ -167,7 +167,8 @@ describe('a stream with filters', () => {
     await node.publish(line(2, 1, 'error'))
     await filtered.has('"event_id":"2"')
 
-    expect(pages.mock.calls.map(([{ after }]) => after)).toEqual([1])
+    expect(filtered.ids).toEqual([2])
+    expect(pages).not.toHaveBeenCalled()
   })
 
   test('without a time or a position has only new events', async () => {
