@@ -33,6 +33,7 @@ export class TopicTotals {
   readonly #names = new Memo<readonly string[]>()
   readonly #deferring = new Memo<readonly string[]>()
   readonly #totals = new Memo<EventCount>()
+  readonly #counting = new Map<string, Promise<readonly EventCount[]>>()
 
   constructor(events: EventReader) {
     this.#events = events
@@ -85,7 +86,7 @@ export class TopicTotals {
       if (cut >= Math.min(last, totals[place]!.lastPosition)) passed.set(topic, totals[place]!)
       else if (cut > 0) divided.push([topic, cut])
     }
-    const counts = divided.length === 0 ? [] : await this.#events.countsUpTo(divided)
+    const counts = divided.length === 0 ? [] : await this.#countsUpTo(divided)
     for (const [place, [topic]] of divided.entries()) passed.set(topic, counts[place]!)
     const sumOf = (what: keyof Splits): Split => {
       const sum = { unread: 0, passed: 0 }
@@ -97,6 +98,14 @@ export class TopicTotals {
       return sum
     }
     return { events: sumOf('events'), deferred: sumOf('deferred') }
+  }
+
+  /** A position within a batch costs a read of that batch, so groups at the same position share it. */
+  #countsUpTo(asked: readonly TopicAt[]): Promise<readonly EventCount[]> {
+    const key = `${this.#events.generation} ${JSON.stringify(asked)}`
+    return this.#counting.getOrInsertComputed(key, () =>
+      this.#events.countsUpTo(asked).finally(() => this.#counting.delete(key)),
+    )
   }
 
   /** Groups that are counted together share these reads. */
