@@ -37,6 +37,16 @@ export class Group {
     return this.count + this.missedMax
   }
 
+  /** -Infinity without numbers. */
+  get p95() {
+    const sketches = this.#sketches.filter((one) => one !== null)
+    const all =
+      sketches.length > 1
+        ? sketches.reduce((sum, one) => sum.merge(one.toJSON()), new Sketch())
+        : sketches[0]
+    return all?.percentile(95) ?? Number.NEGATIVE_INFINITY
+  }
+
   get buckets() {
     return this.#sketches.reduce(
       (sum, one) => sum + (one ? SKETCH_BUCKETS + one.buckets.size : 0),

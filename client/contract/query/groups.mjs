@@ -1,6 +1,7 @@
 // The counts of GET /histogram by interval and group. A node adds events to them, and a client adds responses.
 //
 // Of too many values it keeps the commonest, as a mergeable Space-Saving summary (Metwally et al., 2005).
+// It also keeps the few with the highest p95, because the slowest route is often a rare one.
 // Invariant: a value has from `count` to `countMax` events if it has a group, and else at most #unlistedMax.
 //
 // This is JavaScript, because the explorer loads it as it is.
@@ -15,6 +16,8 @@ import { Group } from './group.mjs'
 const HISTOGRAM_GROUPS_MAX = 2_000
 /** Groups times intervals. */
 const HISTOGRAM_CELLS_MAX = 200_000
+/** For so many of the commonest groups, it keeps one more for its high numbers. */
+const GROUPS_PER_HIGHEST = 100
 
 /** Of one response. */
 export const groupsMaxOf = (/** @type {number} */ intervals) =>
@@ -119,10 +122,24 @@ export class Groups {
     const ranked = [...this.byValue]
       .filter(([value]) => value !== null)
       .sort((a, b) => b[1].countMax - a[1].countMax || b[1].count - a[1].count)
+    const room = this.#hasNumbers ? Math.floor(this.#groupsMax / GROUPS_PER_HIGHEST) : 0
+    const highest = highestOf(ranked, room)
     for (const [value, group] of ranked.slice(this.#groupsMax)) {
+      if (highest.has(group)) continue
       this.#unlistedMax = Math.max(this.#unlistedMax, group.countMax)
       group.evictTo(this.other)
       this.byValue.delete(value)
     }
   }
+}
+
+/**
+ * Of groups with the same p95, the earlier ones win.
+ * @param {readonly [unknown, Group][]} entries
+ * @param {number} count
+ */
+function highestOf(entries, count) {
+  const rated = count === 0 ? [] : entries.map(([, group]) => ({ group, p95: group.p95 }))
+  rated.sort((a, b) => b.p95 - a.p95 || 0)
+  return new Set(rated.slice(0, count).map(({ group }) => group))
 }

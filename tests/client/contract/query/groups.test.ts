@@ -32,6 +32,27 @@ test('a flood between 12,000 visitors is the first group', () => {
   expect(unlisted_max).toBeLessThanOrEqual(12)
 })
 
+test('a rare value with high numbers keeps its group among 9,000 commoner ones, over pages', () => {
+  const pages = [0, 1].map(() => {
+    const page = new Groups(1, true)
+    const add = (value, events, ms) => {
+      const group = page.of(value)
+      group.add(0, events)
+      for (let left = events; left > 0; left--) group.sketchAt(0).add(ms)
+    }
+    add('slow', 1, 5_000)
+    for (let number = 0; number < 9_000; number++) add(`fast ${number}`, 2, 30)
+    return page.toJSON()
+  })
+  const sum = new Groups(1, true)
+  for (const page of pages) sum.merge(page)
+
+  const { groups, other } = sum.toJSON()
+
+  expect(groups.at(-1)).toMatchObject({ value: 'slow', count: 2, p95: 5_000 })
+  expect([groups.length, other.max]).toEqual([2_001, 30])
+})
+
 test('the bounds hold over any pages and shards, and no event is lost', async () => {
   const value = fc.oneof(fc.constantFrom('a', 'b', null), fc.nat(40).map(String))
   const shard = fc.array(fc.array(value, { maxLength: 60, size: 'max' }), { maxLength: 4 })

@@ -177,7 +177,9 @@ describe('among many log records', () => {
     const query = { sinceMs: 0, stepMs: 1, intervals: 1, by: 'trace', of: 'ms' }
     const { groups, other, cut } = stored.count({}, query, 'columns')
 
-    expect([groups.length, other.count, cut]).toEqual([2_000, 32_000, true])
+    expect(groups.length).toBeGreaterThanOrEqual(2_000)
+    expect(groups.length).toBeLessThanOrEqual(2_020)
+    expect([other.count, cut]).toEqual([40_000 - 4 * groups.length, true])
     expect(new Set(groups.map(({ count }) => count))).toEqual(new Set([4]))
   })
 })
