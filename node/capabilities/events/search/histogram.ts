@@ -29,7 +29,8 @@ export async function histogram(
   if (mask && by === undefined) throw badParameter('mask', 'needs a field, such as by=message')
   const wanted = { ...filters, within: c.get('caller').needToSearch(query) }
   await refuseOtherHistory(api, query.history, query.after ?? 0)
-  await waitUntilFresh(api, query, query.after)
+  // It counts the positions below `after`, so the position `after` need not exist yet.
+  await waitUntilFresh(api, query, Math.max(0, (query.after ?? 0) - 1))
   const { lastPosition } = api.backend.events.stats()
   const aggregation = { sinceMs, stepMs, intervals, by, of, mask }
   const { groups, next } = await api.pages.run(
