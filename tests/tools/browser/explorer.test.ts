@@ -643,6 +643,95 @@ describe('live', () => {
     await says(page, '#total').toBe('2 events')
     await says(page, '#error').toBe('')
   })
+
+  test('says when the node is frozen', async () => {
+    const { page } = await open('/explore?topic=digits&live=1')
+    await says(page, '#progress').toBe('Following new events.')
+
+    cluster.signal('n1', 'SIGSTOP')
+    try {
+      await page.getByText('This node is slow to respond.').waitFor()
+      expect(await page.locator('#progress').textContent()).not.toContain('Following')
+    } finally {
+      cluster.signal('n1', 'SIGCONT')
+    }
+
+    await says(page, '#progress').toBe('Following new events.')
+  })
+
+  test('a context and a download go on after an outage, whose banner then goes', async () => {
+    const { page } = await open('/explore?topic=digits')
+    await finds(page, 2)
+    const outage = async (banner: string, act: () => Promise<void>) => {
+      await page.route('**/events?*', (route) => route.abort())
+      await act()
+      await says(page, banner).toBe('This node does not answer. Trying again …')
+      await page.unrouteAll()
+      await says(page, banner).toBe('')
+    }
+
+    await page.getByText('Download', { exact: true }).click()
+    await outage('#error', () => button(page, 'CSV').click())
+    await says(page, '#shared').toBe('Downloaded 2 events.')
+    await outage('#context-error', () =>
+      page.getByRole('link', { name: 'Context' }).first().click(),
+    )
+
+    await expect.poll(() => page.locator('#neighbours > li').count()).toBe(2)
+  })
+})
+
+test('a chart of p95 shows the slowest routes, merges none, and has a table that can be sorted', async () => {
+  const routes = [...'abcdefgh'].map((name) => [`/api/v1/${name}`, 60, 30] as const)
+  const all = [...routes, ['/api/v1/orders', 400, 22], ['/api/v2/orders', 15, 4_000]] as const
+  await publish(
+    all.flatMap(([route, length, ms]) =>
+      Array.from({ length }, (_, place) => ({
+        ...{ topic: 'routes', event_id: `${route} ${place}`, payload: { route, ms } },
+        timestamp: new Date(Date.now() - (place / length) * 3_000_000),
+      })),
+    ),
+  )
+  const { page, complaints } = await open('/explore?topic=routes&of=ms', { bypassCSP: true })
+  const first = '#split-rows tr:first-child'
+
+  await button(page, 'Split by route').click()
+
+  await says(page, '#split-note').toBe(
+    '10 groups. The chart shows the 7 with the highest p95, and leaves out 3.',
+  )
+  await says(page, '#peak').toMatch(/0 to 4,000$/)
+  await says(page, `${first} [data-series="0"]`).toBe('/api/v2/orders')
+  const dots = await page.locator('#lines .points[data-series="0"]').getAttribute('d')
+  expect(dots!.match(/M/g)).toHaveLength(15)
+  await checkLooks(page, 'slow-route')
+  await page.locator('#split-head').getByRole('button', { name: 'Events' }).click()
+  await says(page, `${first} [data-series=rest]`).toBe('/api/v1/orders')
+  await page.keyboard.press('Enter')
+  await says(page, '[aria-sort=ascending]').toBe('Events')
+  await says(page, `${first} th`).toBe('/api/v2/orders')
+  expect(complaints).toEqual([])
+})
+
+test('the form keeps what was typed and a period in a repeated hour, and refuses half a date', async () => {
+  const [since, until] = ['2026-10-25T01:20:00Z', '2026-10-25T01:40:00Z']
+  const payload = { level: 'error', message: 'late word' }
+  await publish({ topic: 'autumn', event_id: 'a', timestamp: since, payload })
+  const address = `/explore?topic=autumn&since=${since}&until=${until}`
+  const { page } = await open(address, { timezoneId: 'Europe/Berlin' })
+  await says(page, '#shown-range').toMatch(/02:20 GMT\+1 to 02:40 GMT\+1$/)
+
+  await field(page).pressSequentially('late')
+  await page.keyboard.press('Escape')
+  await page.locator('#legend button').click()
+  expect(parameter(page, 'q')).toBe('late level:error')
+  await search(page, 'word')
+  expect([parameter(page, 'since'), parameter(page, 'until')]).toEqual([since, until])
+  await page.getByLabel('From', { exact: true }).press('Backspace')
+  await button(page, 'Search').click()
+
+  await says(page, '#error').toBe('The start of the time range is incomplete.')
+  expect(parameter(page, 'since')).toBe(since)
 })
 
 describe('refusals', () => {
@@ -737,7 +826,7 @@ test('live mode counts groups and patterns anew, and their markup stays text', a
   await says(page, '#pattern-rows td').toBe('2')
   await says(page, '#pattern-rows button').toBe('<b>job</b> <*>')
   await page.locator('#split-rows button').click()
-  await button(page, 'Events').click()
+  await page.locator('#events-tab').click()
   await expect.poll(() => rows(page).count()).toBe(2)
   expect(complaints).toEqual([])
 })

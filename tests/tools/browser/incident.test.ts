@@ -167,6 +167,8 @@ test.each(volume([LOOKS[0]], LOOKS))(
 
     await click(page, 'Only 5xx')
     await click(page, 'Split by path')
+    await page.getByLabel('Mask numbers and ids').check()
+    await settled(page)
     const failed = Map.groupBy(
       all.filter(({ status = 0 }) => status >= 500),
       ({ route }) => route!.replace(':id', '<*>'),
@@ -183,7 +185,7 @@ test.each(volume([LOOKS[0]], LOOKS))(
     await click(page, /^Remove pattern/)
     await click(page, 'Remove split by path')
     await click(page, 'p95 of ms')
-    expect(await page.locator('#lines path').count()).toBe(3)
+    expect(await page.locator('#lines path:not(.points)').count()).toBe(3)
     await look('percentiles')
 
     await click(page, 'Split by route')

@@ -5,7 +5,10 @@ import axe from 'axe-core'
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import type { Overview } from '../../../client/contract/api/overview.ts'
+import { readClients } from '../../../client/contract/files/clients-file.ts'
+import { hashToken } from '../../../node/front/access/access.ts'
 import { overview, report, node as row } from '../../node/capabilities/page/status/samples.ts'
+import { forget } from '../../node/capabilities/retention/tools.ts'
 import { startNode, type TestNode } from '../../node/harness.ts'
 import { IS_FULL, volume } from '../../volume.ts'
 import { launchBrowser, openTab, type Tab } from './browser.ts'
@@ -208,6 +211,62 @@ describe('by keyboard alone', () => {
     await page.getByText('No: this node has stored no event o-10 in orders.').waitFor()
     expect(await page.locator('#seen-answer').getAttribute('role')).toBe('status')
   })
+})
+
+test('an erased event is not called stored', async () => {
+  const { page, node } = await show()
+  for (const form of ['seen', 'send']) {
+    await page.locator(`#${form}-topic`).fill('orders')
+    await page.locator(`#${form}-id`).fill('o-1')
+  }
+  await page.getByRole('button', { name: 'Ask' }).click()
+  const href = await page.getByRole('link', { name: 'Whole event' }).getAttribute('href')
+  expect((await node.request(`/${href}`)).body.events).toMatchObject([{ event_id: 'o-1' }])
+
+  await forget(node, { ids: [{ topic: 'orders', event_id: 'o-1' }] })
+  await page.getByRole('button', { name: 'Ask' }).click()
+  await page.getByRole('button', { name: 'Send' }).click()
+
+  await page.getByText('No: it was deleted.').waitFor()
+  await page.getByText('Duplicate of an event that was deleted').waitFor()
+  expect((await node.request(`/${href}`)).body.events).toEqual([])
+})
+
+test('a missing right and a withdrawn token are refusals, and no outage', async () => {
+  const extraHTTPHeaders = { authorization: 'Bearer t' }
+  const { page, node } = await show(overview(), { extraHTTPHeaders })
+  const grant = (token: string) => {
+    const clients = [{ name: 'ayu', tokens: [{ sha256: hashToken(token) }], may: ['observe'] }]
+    node.api.access.replace(readClients(JSON.stringify({ clients })))
+  }
+
+  grant('t')
+  await page.getByText('To see the topics, you need the right to read all of them.').waitFor()
+  grant('another')
+  await page.route('**/overview', async (route) => {
+    const { status, text } = await node.request('/overview', { headers: extraHTTPHeaders })
+    await route.fulfill({ status, body: text })
+  })
+
+  await page.getByRole('heading', { name: 'n2 refuses the requests of this page.' }).waitFor()
+  expect(await text(page, '#trouble')).toContain('Log in again.')
+  expect(await page.getByRole('button', { name: 'Log in' }).isVisible()).toBe(true)
+  expect(await page.locator('body').innerText()).not.toMatch(/no answer|not answer/i)
+})
+
+test('the refusal of a second Kill leaves the card when the node is back', async () => {
+  const control_url = `${ORIGIN}/control`
+  const nodes = [row('n1'), row('n2'), row('n3', { fresh: false })]
+  const shown = await show(overview({ control_url, nodes }))
+  const { page } = shown
+  const json = { error: 'n3 does not run' }
+  await page.route('**/kill', (route) => route.fulfill({ status: 409, json }))
+
+  await page.getByRole('button', { name: 'Kill n3' }).click()
+  await page.getByText(json.error).waitFor()
+  shown.answer = overview({ control_url })
+
+  await page.getByText(json.error).waitFor({ state: 'detached' })
 })
 
 describe.runIf(IS_FULL)('time', () => {

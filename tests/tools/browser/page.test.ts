@@ -220,6 +220,9 @@ describe('the page, in front of a cluster', () => {
     await page.locator('#seen-id').fill('e-0')
     await page.locator('#seen-id').press('Enter')
     await page.getByText('Yes, at position').waitFor()
+    await page.locator('#send-id').fill('in doubt')
+    await page.getByRole('button', { name: 'Send' }).click()
+    await page.locator('#send-answer').getByText('No leader; it may still be stored.').waitFor()
     await picture('4-no-leader')
   })
 
@@ -248,6 +251,14 @@ describe('the page, in front of a cluster', () => {
 
     await page.getByText('the same on all 3 nodes').waitFor()
     expect(await page.locator('.node[data-fresh=yes]').count()).toBe(3)
-    expect(withoutNetworkErrors(tab.complaints)).toEqual([])
+    await page
+      .locator('#send-answer')
+      .getByText(/^(Accepted|Stored once,) at position/)
+      .waitFor()
+    // A node without a leader refuses the test event.
+    const others = withoutNetworkErrors(tab.complaints).filter(
+      (text) => !text.includes('status of 503'),
+    )
+    expect(others).toEqual([])
   })
 })

@@ -4,6 +4,7 @@ const WHOLE = new Intl.NumberFormat('en')
 const ONE_DIGIT = new Intl.NumberFormat('en', { maximumFractionDigits: 1 })
 const THREE_DIGITS = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 })
 const SCIENTIFIC = new Intl.NumberFormat('en', { notation: 'scientific', maximumFractionDigits: 2 })
+const OFFSET = new Intl.DateTimeFormat('en', { timeZoneName: 'shortOffset' })
 const MONTH = new Intl.DateTimeFormat('en', { month: 'short' })
 
 /** @param {number} value */
@@ -78,7 +79,15 @@ export function timeRange(sinceMs, untilMs) {
   const precisionMs = [60_000, 1_000].find((ms) => sinceMs % ms === 0 && untilMs % ms === 0) ?? 1
   const [since, until] = [localTime(sinceMs, precisionMs), localTime(untilMs, precisionMs)]
   const day = since.slice(0, since.lastIndexOf(' ') + 1)
-  return `${since} to ${until.startsWith(day) ? until.slice(day.length) : until}`
+  const end = until.startsWith(day) ? until.slice(day.length) : until
+  return `${since}${offsetIfRepeated(sinceMs)} to ${end}${offsetIfRepeated(untilMs)}`
+}
+
+/** @param {number} ms when the clocks go back, an hour has each local time twice */
+function offsetIfRepeated(ms) {
+  const offsetAt = (/** @type {number} */ hours) =>
+    new Date(ms + hours * 3_600_000).getTimezoneOffset()
+  return offsetAt(-1) < offsetAt(1) ? ` ${OFFSET.formatToParts(ms).at(-1)?.value}` : ''
 }
 
 /** @param {string} digest */

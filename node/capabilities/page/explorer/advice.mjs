@@ -2,6 +2,7 @@
 // does not parse, or the reasons and a way out. It also shows the notes about the syntax of other tools.
 
 import { notesAbout } from '../../../../client/contract/query/query-notes.mjs'
+import { connection } from '../common/ask.mjs'
 import { button, byId, element, setText } from '../common/dom.mjs'
 
 /** @typedef {import('./search.mjs').Search} Search */
@@ -32,7 +33,7 @@ export function showAdvice(search, go) {
   const isAllTime = query.since === 'all' && query.until === ''
   const verdict = fault === null ? 'No event matches.' : 'No event has this as plain text either.'
   const offersAllTime = reasons?.offersAllTime ?? !isAllTime
-  const sentences = [...(reasons?.sentences ?? []), ...shardText(search.shard)]
+  const sentences = [...(reasons?.sentences ?? []), ...shardText(connection.shard)]
   advice.replaceChildren(
     element('p', {}, element('strong', {}, verdict)),
     ...sentences.map((sentence) => element('p', {}, sentence)),

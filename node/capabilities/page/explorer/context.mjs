@@ -2,9 +2,10 @@
 
 import { hostOf } from '../../../../client/contract/logs/log-record.mjs'
 import { neighboursOf } from '../../../../client/contract/query/time-cursor.mjs'
-import { AskError } from '../common/ask.mjs'
+import { AskError, patiently } from '../common/ask.mjs'
 import { byId, setAttributes, setText } from '../common/dom.mjs'
 import { whole } from '../common/format.mjs'
+import { bannerIn } from '../common/trouble.mjs'
 import { excerpt } from './marks.mjs'
 import { errorText } from './progress.mjs'
 import { moveFocus, showRows } from './rows.mjs'
@@ -24,7 +25,7 @@ const LOADING = 'Loading …'
 const dialog = byId('context', HTMLDialogElement)
 const list = byId('neighbours', HTMLOListElement)
 const about = byId('context-about', HTMLParagraphElement)
-const failure = byId('context-error', HTMLParagraphElement)
+const banner = bannerIn(byId('context-error', HTMLParagraphElement))
 const buttons = { desc: byId('earlier', HTMLButtonElement), asc: byId('later', HTMLButtonElement) }
 
 let current = /** @type {Context | null} */ (null)
@@ -132,21 +133,24 @@ class Context {
 
   /** @param {Record<string, string>} parameters */
   async #page(parameters) {
-    const page = await this.#ask(parameters, this.#run.signal)
-    this.#run.signal.throwIfAborted()
+    const { signal } = this.#run
+    const onRetry = (/** @type {AskError} */ error) => banner(errorText(error, true))
+    const page = await patiently(() => this.#ask(parameters, signal), { signal, onRetry })
+    signal.throwIfAborted()
+    banner('')
     return page
   }
 
   /** @param {() => Promise<void>} work */
   async #showingErrors(work) {
-    setText(failure, '')
+    banner('')
     try {
       await work()
     } catch (error) {
       if (this.#run.signal.aborted) return
       if (!(error instanceof AskError)) throw error
       if (about.textContent === LOADING) setText(about, '')
-      setText(failure, errorText(error, false))
+      banner(errorText(error, false), error)
     }
   }
 }

@@ -26,33 +26,53 @@ const live = byId('live', HTMLButtonElement)
 /** The text of the search field after the last paste. */
 let pastedText = ''
 
+/** The query as the form last got it. What differs from it has been typed since. */
+let shown = /** @type {Query | null} */ (null)
+/** The instants that the fields of the range were filled with. */
+const filledMs = /** @type {Map<HTMLInputElement, number>} */ (new Map())
+
+/** Null unless the search field has a text that has not been searched for. */
+export const typedText = () => (text.value.trim() === shown?.q.trim() ? null : text.value.trim())
+
 export const wasPasted = (/** @type {string} */ q) => q === pastedText
 
 /**
  * @param {Go} go
+ * @param {(fault: string) => void} refuse
  * @param {() => { sinceMs: number, untilMs: number } | null} shownRange
  */
-export function onQuery(go, shownRange) {
+export function onQuery(go, refuse, shownRange) {
+  /** @param {Partial<Query>} [change] */
+  const submit = (change) => {
+    // A field that is filled in part has no value, as an empty one.
+    const partial = [since, until].find(({ validity }) => validity.badInput)
+    if (range.value !== 'custom' || partial === undefined) return go({ ...entered(), ...change })
+    refuse(`The ${partial === since ? 'start' : 'end'} of the time range is incomplete.`)
+    partial.focus()
+  }
   form.addEventListener('submit', (event) => {
     event.preventDefault()
-    go(entered())
+    submit()
   })
   range.addEventListener('change', () => {
-    if (range.value !== 'custom') return go(entered())
-    const shown = shownRange()
-    since.value = inputValue(shown?.sinceMs ?? Number.NaN)
-    until.value = inputValue(shown?.untilMs ?? Number.NaN)
+    if (range.value !== 'custom') return submit()
+    const { sinceMs = Number.NaN, untilMs = Number.NaN } = shownRange() ?? {}
+    fill(since, sinceMs)
+    fill(until, untilMs)
     custom.hidden = false
   })
   live.addEventListener('click', () => {
-    const query = entered()
     const isOn = live.getAttribute('aria-pressed') !== 'true'
-    go({ ...query, live: isOn, ...(isOn && query.until && { since: SINCE_DEFAULT, until: '' }) })
+    submit({ live: isOn, ...(isOn && entered().until && { since: SINCE_DEFAULT, until: '' }) })
+  })
+  // Back restores a text that Escape has cleared only if it was searched for.
+  text.addEventListener('keydown', (key) => {
+    if (key.key === 'Escape' && typedText() !== null) key.preventDefault()
   })
   // The small cross and Escape clear a field with a plain Event; typing sends an InputEvent.
   for (const input of [text, topic]) {
     input.addEventListener('input', (event) => {
-      if (input.value === '' && !(event instanceof InputEvent)) go(entered())
+      if (input.value === '' && !(event instanceof InputEvent)) submit()
     })
   }
   text.addEventListener('paste', enterPasted)
@@ -75,8 +95,9 @@ function enterPasted(paste) {
 
 /** @param {Query} query */
 export function showQuery(query) {
-  text.value = query.q
-  topic.value = query.topic
+  if (query.q !== shown?.q) text.value = query.q
+  if (query.topic !== shown?.topic) topic.value = query.topic
+  shown = query
   const isCustom = query.until !== '' || !Number.isNaN(instantMsOf(query.since))
   range.querySelector('.other')?.remove()
   range.value = isCustom ? 'custom' : query.since
@@ -85,8 +106,8 @@ export function showQuery(query) {
     range.prepend(element('option', other, `Last ${excerpt(query.since, 8)}`))
   }
   custom.hidden = !isCustom
-  since.value = inputValue(instantMsOf(query.since))
-  until.value = inputValue(instantMsOf(query.until))
+  fill(since, instantMsOf(query.since))
+  fill(until, instantMsOf(query.until))
   setAttributes(live, { 'aria-pressed': String(query.live) })
 }
 
@@ -97,8 +118,6 @@ export function blame(field) {
 }
 
 function entered() {
-  const instant = (/** @type {HTMLInputElement} */ { value }) =>
-    value === '' ? '' : instantText(new Date(value).getTime())
   const times =
     range.value === 'custom'
       ? { since: instant(since) || 'all', until: instant(until) }
@@ -106,10 +125,23 @@ function entered() {
   return { q: text.value.trim(), topic: topic.value.trim(), ...times }
 }
 
-/** @param {number} ms as local time, in the form that `datetime-local` takes */
-function inputValue(ms) {
-  if (Number.isNaN(ms)) return ''
-  return instantText(ms - new Date(ms).getTimezoneOffset() * 60_000).slice(0, -1)
+const offsetMsAt = (/** @type {number} */ ms) => new Date(ms).getTimezoneOffset() * 60_000
+
+/** @type {(input: HTMLInputElement, ms: number) => void} */
+function fill(input, ms) {
+  filledMs.set(input, ms)
+  input.value = Number.isNaN(ms) ? '' : instantText(ms - offsetMsAt(ms)).slice(0, -1)
+}
+
+/**
+ * When the clocks go back, a local time has two instants. It keeps the offset that the field was filled with.
+ * @param {HTMLInputElement} input
+ */
+function instant(input) {
+  if (input.value === '') return ''
+  const offsetMs = offsetMsAt(filledMs.get(input) ?? Number.NaN)
+  const ms = input.valueAsNumber + offsetMs
+  return instantText(offsetMsAt(ms) === offsetMs ? ms : Date.parse(input.value))
 }
 
 async function suggestTopics() {

@@ -34,7 +34,8 @@ export function csvWith(fields) {
         ...[timestamp, levelOf(payload), hostOf(payload, source), topic, source, event_id],
         messageOf(payload),
         ...names.map((name) => (byName.get(name) ?? []).map(({ text }) => text).join(', ')),
-        JSON.stringify(payload),
+        // An apostrophe would change the payload, while JSON can escape the semicolon instead.
+        JSON.stringify(payload).replaceAll(FORMULA_START, (start) => start && '\\u003b'),
       ])
     },
   }

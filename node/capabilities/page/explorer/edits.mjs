@@ -73,6 +73,20 @@ export function narrowed(q, term, isNegated) {
 }
 
 /**
+ * Does to a text that the user has typed, but not yet searched for, what a click has done to the query.
+ * @param {string} typed
+ * @param {string} before
+ * @param {string} after
+ */
+export function editedAlike(typed, before, after) {
+  const termsOf = (/** @type {string} */ q) => clausesOf(q).map(({ written }) => written)
+  const [had, has] = [termsOf(before), termsOf(after)]
+  const own = queryFault(typed) === null ? termsOf(typed) : [typed]
+  const kept = own.filter((term) => has.includes(term) || !had.includes(term))
+  return [...kept, ...has.filter((term) => !had.includes(term) && !own.includes(term))].join(' ')
+}
+
+/**
  * The text of a node, with quotes around words such as `:)`, which would close a parenthesis around it.
  * @param {string} q
  * @param {Tree} node

@@ -2,13 +2,14 @@
 // that reload, back, forward and a shared link all show the same search. One search runs at a time.
 
 import { QUERY_LENGTH_MAX } from '../../../../client/contract/query/query.mjs'
-import { ask, parseExactly } from '../common/ask.mjs'
+import { connection, exchange, parseExactly, sleep } from '../common/ask.mjs'
 import { byId, element, setAttributes, setText } from '../common/dom.mjs'
+import { bannerIn, OVERDUE } from '../common/trouble.mjs'
 import { showAdvice } from './advice.mjs'
 import { showChips } from './chips.mjs'
 import { isContextOpen, onContextClosed, showContext } from './context.mjs'
-import { blame, onQuery, showQuery } from './controls.mjs'
-import { narrowed, toggled } from './edits.mjs'
+import { blame, onQuery, showQuery, typedText } from './controls.mjs'
+import { editedAlike, narrowed, toggled } from './edits.mjs'
 import { onZoom, showHistogram } from './histogram.mjs'
 import { excerpt, soughtBy } from './marks.mjs'
 import { errorText, listedText, progressOf, totalText } from './progress.mjs'
@@ -22,9 +23,6 @@ import { showPatterns, showSplit } from './tables.mjs'
 
 /** @typedef {import('./query.mjs').Query} Query */
 
-/** A search may queue behind others at the node. */
-const RESPONSE_TIMEOUT_MS = 30_000
-
 const list = byId('events', HTMLOListElement)
 const results = byId('results', HTMLElement)
 const bar = byId('progress-bar', HTMLDivElement)
@@ -36,25 +34,15 @@ const zoomOut = byId('zoom-out', HTMLButtonElement)
 const mask = byId('mask', HTMLInputElement)
 const eventsTab = byId('events-tab', HTMLButtonElement)
 const patternsTab = byId('patterns-tab', HTMLButtonElement)
+const banner = bannerIn(byId('error', HTMLParagraphElement))
 const say = (/** @type {string} */ id, /** @type {string} */ text) =>
   setText(byId(id, HTMLElement), text)
 
 /** @type {import('./search.mjs').World} */
 const world = {
-  get: async (path, aborted) => {
-    const signal = AbortSignal.any([aborted, AbortSignal.timeout(RESPONSE_TIMEOUT_MS)])
-    const reply = await ask(path, { signal }, (text, headers) => ({
-      body: path.startsWith('/events') ? parseExactly(text) : JSON.parse(text),
-      size: text.length,
-      history: headers.get('sekali-history'),
-      shard: headers.get('sekali-shard'),
-    }))
-    return /** @type {import('./search.mjs').Reply} */ (reply)
-  },
-  sleep: (ms, signal) =>
-    new Promise((resolve, reject) => {
-      setTimeout(() => (signal.aborted ? reject(signal.reason) : resolve()), ms)
-    }),
+  get: (path, signal) =>
+    exchange(path, { signal, ...(path.startsWith('/events') && { parse: parseExactly }) }),
+  sleep,
   nowMs: Date.now,
   isHeld: () => document.hidden || isReading(),
   changed: show,
@@ -64,12 +52,18 @@ const world = {
 let search = new Search(readQuery(location.search), world)
 /** The search that live mode has replaced. It stays in view until the new one has its results. */
 let previous = /** @type {Search | null} */ (null)
+/** Why the form has begun no search. */
+let formFault = /** @type {string | null} */ (null)
 
 const isReading = () => isContextOpen() || list.querySelector('details[open]') !== null
 
 /** @param {Partial<Query>} change */
 function go(change) {
-  const address = addressOf({ ...search.query, context: '', ...change })
+  const [wanted, typed] = [{ ...search.query, context: '', ...change }, typedText()]
+  if (change.q !== undefined && typed !== null && change.q !== typed) {
+    wanted.q = editedAlike(typed, search.q, change.q)
+  }
+  const address = addressOf(wanted)
   if (address !== addressOf(search.query)) history.pushState(null, '', address)
   load(['live', 'context', 'by', 'of', 'mask', 'tab'].some((name) => name in change))
 }
@@ -80,6 +74,7 @@ function load(keeps = false) {
   const { live, context, by, of, mask, tab } = search.query
   // A range without an end has gained events, so new groups would not add up to the old total.
   const view = { live, context, ...(query.until !== '' && { by, of, mask, tab }) }
+  formFault = null
   clearSharingNote()
   showQuery(query)
   const title = excerpt([query.q, query.topic].filter(Boolean).join(' in '), 80)
@@ -111,7 +106,9 @@ function begin(query, q, replaced) {
 }
 
 function show() {
-  const { query, error, fault, listing, isRunning, isSettled, shard } = search
+  const { query, error, fault, listing, isRunning } = search
+  const { shard } = connection
+  const failure = showFailure()
   const { share, isDone, text } = progressOf(search)
   if (isDone) previous = null
   const charted = previous ?? search
@@ -128,7 +125,7 @@ function show() {
   showAdvice(search, goFromResults)
 
   const liveText = isReading() ? 'Live mode waits while a row is open.' : 'Following new events.'
-  const follows = query.live && isRunning && error === null && (isDone || previous !== null)
+  const follows = query.live && isRunning && failure === null && (isDone || previous !== null)
   say('progress', follows ? liveText : text)
   say('spoken', !isDone || fault !== null ? '' : follows ? liveText : `${total}. ${text}`)
   bar.style.width = `${!isDone && previous === null ? 100 * share : 0}%`
@@ -136,12 +133,6 @@ function show() {
   setText(stop, isRunning ? 'Stop' : 'Continue')
   zoomOut.disabled = query.since === 'all' && query.until === ''
 
-  const wrong = isSettled && fault !== null ? `The query ${fault.message}.` : null
-  const failure = rangeFault(query) ?? (error && errorText(error, isRunning))
-  say('error', failure ?? wrong ?? '')
-  blame(wrong === null ? error?.field : 'q')
-  retry.hidden = error === null || isRunning || [400, 403, 431].includes(error.status ?? 0)
-  setText(retry, error?.status === 401 ? 'Log in' : 'Try again')
   results.hidden = failure !== null && charted.lastPosition === null
   setAttributes(results, { 'data-stale': failure !== null, 'data-empty': isDone && search.isEmpty })
   setText(order, query.order === 'asc' ? 'Oldest first' : 'Newest first')
@@ -155,6 +146,25 @@ function show() {
   order.hidden = !listsEvents
   more.hidden = !listsEvents || listing.isComplete || events.length === 0
   say('listed', listsEvents ? listedText(search) : '')
+}
+
+/** Returns why the results are not those of the form, or not current. */
+function showFailure() {
+  const { query, error, fault, isRunning, isRetrying, isSettled } = search
+  const wrong = isSettled && fault !== null ? `The query ${fault.message}.` : null
+  // Other searches show by their progress that they are waiting.
+  const stall = query.live && isRunning && connection.overdue > 0 ? OVERDUE : null
+  const failure = formFault ?? rangeFault(query) ?? (error && errorText(error, isRetrying)) ?? stall
+  banner(failure ?? wrong ?? '', error)
+  blame(wrong === null ? error?.field : 'q')
+  retry.hidden = error === null || isRetrying || [400, 401, 403, 431].includes(error.status ?? 0)
+  return failure
+}
+
+/** @param {string} fault */
+function refuse(fault) {
+  formFault = fault
+  show()
 }
 
 /** @type {import('./context.mjs').AskEvents} */
@@ -193,7 +203,8 @@ function goFromResults(change) {
   scrollTo(0, 0)
 }
 
-onQuery(go, () => search.tally)
+connection.addEventListener('change', show)
+onQuery(go, refuse, () => search.tally)
 onZoom((sinceMs, untilMs) => go({ since: instantText(sinceMs), until: instantText(untilMs) }))
 onContextClosed(() => go({ context: '' }))
 completeWith(async (q, signal) => {
@@ -220,8 +231,7 @@ order.addEventListener('click', () =>
   go({ order: search.query.order === 'asc' ? 'desc' : 'asc', live: false }),
 )
 stop.addEventListener('click', () => (search.isRunning ? search.stop() : void search.resume()))
-// The browser asks for a name and a token when the page itself gets a 401.
-retry.addEventListener('click', () => (search.error?.status === 401 ? location.reload() : load()))
+retry.addEventListener('click', () => load())
 more.addEventListener('click', () => {
   // New events would push the older ones out of the list.
   if (search.query.live) go({ live: false })

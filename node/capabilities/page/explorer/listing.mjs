@@ -2,6 +2,9 @@
 //
 // Invariant: but for `dropped`, `rows` has each known match up to #edge. A late event behind #edge is
 // left to a later page.
+//
+// Live mode lists an event from the future at its time of arrival, so that it cannot bury the current ones.
+// Rows may then lie behind #edge, and a later page skips them.
 
 import { cursorText } from '../../../../client/contract/query/time-cursor.mjs'
 import { instantMsOf } from './query.mjs'
@@ -12,6 +15,8 @@ import { instantMsOf } from './query.mjs'
  */
 
 const ROWS_A_PAGE = 100
+/** A timestamp that is further ahead of its arrival is from the future. */
+const AHEAD_MS_MAX = 60_000
 const ROWS_MAX = 1_000
 export const SIZE_A_PAGE = 4 * 2 ** 20
 const SIZE_MAX = 32 * 2 ** 20
@@ -54,7 +59,10 @@ export class Listing {
    * @param {number} lastPosition later events are not counted yet, so they are left to live mode
    */
   addPage(page, next, lastPosition) {
-    const found = page.filter(({ event }) => event.position <= lastPosition)
+    const listed = new Set(this.rows.map(({ event }) => event.position))
+    const found = page.filter(
+      ({ event: { position } }) => position <= lastPosition && !listed.has(position),
+    )
     this.#wanted.rows -= found.length
     this.#wanted.size -= sizeOf(found)
     this.#edge = page.at(-1)?.event ?? this.#edge
@@ -71,11 +79,19 @@ export class Listing {
    */
   addNew(arrived) {
     const edge = this.isComplete ? null : this.#edge
-    const within = arrived.filter(({ event }) => edge === null || byTime(event, edge) >= 0)
-    const all = [...within, ...this.rows].sort((one, other) => byTime(other.event, one.event))
+    const isWithin = (/** @type {StoredEvent} */ event) => edge === null || byTime(event, edge) >= 0
+    const hasFutureEdge = (/** @type {StoredEvent} */ event) =>
+      edge !== null && exactMs(edge) > Date.parse(event.received_at)
+    const added = arrived.filter(({ event }) => isWithin(event) || hasFutureEdge(event))
+    const all = [...added, ...this.rows].sort((one, other) => byLiveTime(other.event, one.event))
     this.rows = bounded(all)
     if (this.rows.length === all.length) return
-    this.#edge = this.rows.at(-1)?.event ?? null
+    const cut = new Set(all.slice(this.rows.length).map(({ event }) => event))
+    const known = all.map(({ event }) => event).filter(isWithin)
+    known.sort((one, other) => byTime(other, one))
+    const gap = known.findIndex((event) => cut.has(event))
+    if (gap !== -1) this.#edge = known[gap - 1] ?? null
+    this.#cursor = null
     this.isComplete = false
     this.#wanted.rows = 0
   }
@@ -83,6 +99,15 @@ export class Listing {
 
 /** @type {(one: StoredEvent, other: StoredEvent) => number} */
 const byTime = (one, other) => exactMs(one) - exactMs(other) || one.position - other.position
+
+/** @type {typeof byTime} */
+const byLiveTime = (one, other) => liveMs(one) - liveMs(other) || one.position - other.position
+
+/** @param {StoredEvent} event */
+function liveMs(event) {
+  const [ms, receivedMs] = [exactMs(event), Date.parse(event.received_at)]
+  return ms > receivedMs + AHEAD_MS_MAX ? receivedMs : ms
+}
 
 /** @param {StoredEvent} event */
 const exactMs = ({ timestamp }) =>

@@ -38,15 +38,20 @@ export function drawLines(series, length) {
   const all = rows.flat().filter((value) => value !== null)
   const [least, most] = [Math.min(0, ...all), Math.max(0, ...all)]
   for (const [place, values] of rows.entries()) {
-    const steps = values.map((value, bar) => {
-      if (value === null) return ''
+    let [line, points] = ['', '']
+    for (const [bar, value] of values.entries()) {
+      if (value === null) continue
       const point = `${(100 * (bar + 0.5)) / length} ${100 - 100 * ((value - least) / (most - least) || 0)}`
-      // A point between two gaps needs a length to be drawn.
-      return typeof values[bar - 1] === 'number' ? `L${point}` : `M${point}m-.1 0h.2`
-    })
-    const path = document.createElementNS('http://www.w3.org/2000/svg', 'path')
-    setAttributes(path, { ...series[place]?.colour, d: steps.join('') })
-    lines.prepend(path)
+      const [before, after] = [values[bar - 1], values[bar + 1]].map(Number.isFinite)
+      line += `${before ? 'L' : 'M'}${point}`
+      // A rare group has only values between two gaps. A dot needs a length to be drawn.
+      if (!before && !after) points += `M${point}h.01`
+    }
+    for (const shape of [{ d: line }, { d: points, class: 'points' }]) {
+      const path = document.createElementNS('http://www.w3.org/2000/svg', 'path')
+      setAttributes(path, { ...series[place]?.colour, ...shape })
+      lines.prepend(path)
+    }
   }
   return [least, most]
 }

@@ -1,6 +1,7 @@
 // Says in words what a search has found, how far it has come, and why it has failed.
 
 import { counted, span, timeRange, whole } from '../common/format.mjs'
+import { troubleText } from '../common/trouble.mjs'
 
 /**
  * @typedef {import('./search.mjs').Search} Search
@@ -53,9 +54,8 @@ export function listedText({ listing: { rows, dropped, isComplete }, query: { or
  * @param {AskError} error
  * @param {boolean} isRetried
  */
-export function errorText({ message, status }, isRetried) {
-  if (status === 401) return 'The node does not accept your token any more. Log in again.'
-  if (status === 403) return `${message} Enter a topic that you may read.`
-  if (status === 431) return 'The query is too long for a URL. Shorten it.'
-  return isRetried ? `${message} Trying again …` : message
+export function errorText(error, isRetried) {
+  if (error.status === 403) return `${error.message} Enter a topic that you may read.`
+  if (error.status === 431) return 'The query is too long for a URL. Shorten it.'
+  return troubleText(error, isRetried)
 }

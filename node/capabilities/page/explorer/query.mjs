@@ -73,7 +73,7 @@ function withoutEmpty(parameters) {
 /**
  * A query, because an id such as `..` cannot be part of a path. The right to read the topic is enough
  * for it, and once the event is forgotten, it does not find the next one.
- * @param {import('./fields.mjs').StoredEvent} event
+ * @param {Omit<import('./fields.mjs').StoredEvent, 'timestamp' | 'received_at'>} event
  */
 export function addressOfEvent({ position, topic, event_id, source = '', cloudevent }) {
   const id = cloudevent ? { source, where: `id:${event_id}` } : { event_id }

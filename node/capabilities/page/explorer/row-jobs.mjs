@@ -3,6 +3,7 @@
 import { AskError, ask } from '../common/ask.mjs'
 import { element } from '../common/dom.mjs'
 import { address, groupLink, linksOf, stateOf } from '../common/job.mjs'
+import { troubleText } from '../common/trouble.mjs'
 
 /** @typedef {import('../../../../client/contract/api/queue-states.ts').MessagesAnswer} Answer */
 
@@ -22,7 +23,11 @@ export function jobsOf({ topic, position }) {
     (error) => {
       if (!(error instanceof AskError)) throw error
       list.append(
-        element('p', { class: 'hint' }, `Its state in the queue is not known. ${error.message}`),
+        element(
+          'p',
+          { class: 'hint' },
+          `Its state in the queue is not known. ${troubleText(error)}`,
+        ),
       )
     },
   )

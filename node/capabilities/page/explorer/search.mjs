@@ -5,7 +5,7 @@
 // and live mode adds those after it to both, so that no event is missed or counted twice.
 
 import { queryFault } from '../../../../client/contract/query/query.mjs'
-import { AskError } from '../common/ask.mjs'
+import { AskError, patiently } from '../common/ask.mjs'
 import { Facets } from './facets.mjs'
 import { GroupCount, Patterns } from './grouped.mjs'
 import { Listing, SIZE_A_PAGE, sizeOf } from './listing.mjs'
@@ -16,11 +16,7 @@ import { Tally } from './tally.mjs'
 /**
  * @typedef {import('./query.mjs').Query} Query
  * @typedef {import('../../../../client/contract/api/search.ts').Histogram} Histogram
- * @typedef {object} Reply
- * @property {unknown} body
- * @property {number} size
- * @property {string | null} history changes with each restore
- * @property {string | null} shard such as `1/3`
+ * @typedef {import('../common/ask.mjs').Reply} Reply
  */
 
 /**
@@ -39,7 +35,7 @@ const LIVE_EVENTS_MAX = 1_000
 const LIVE_WAIT_MS = 1_000
 const LIVE_REST_MS = 500
 const LIVE_FIELDS_EVERY_MS = 5_000
-const RETRY_MS = 2_000
+const PINNED_CHECK_MS = 100
 const SPAN_MS_MIN = 60_000
 
 export class Search {
@@ -56,13 +52,16 @@ export class Search {
   reasons = /** @type {import('./second-try.mjs').Reasons | null} */ (null)
   /** The time range as the node gets it. */
   range = /** @type {Record<string, string>} */ ({})
-  shard = /** @type {string | null} */ (null)
   tookMs = 0
-  /** The last failure. While `isRunning`, the request is being retried. */
-  error = /** @type {AskError | null} */ (null)
 
   #world
   #run = /** @type {AbortController | null} */ (null)
+  /** What has ended the run. */
+  #failure = /** @type {AskError | null} */ (null)
+  /** The last error of each request that is being retried, also by a download. */
+  #retried = /** @type {Map<symbol, AskError>} */ (new Map())
+  /** Live mode has changed the total since it counted the fields, the groups and the patterns. */
+  #areSummariesOld = false
   #intervals = /** @type {Record<string, string>} */ ({})
   #followedTo = 0
   /** When #followedTo was the newest position. */
@@ -87,6 +86,15 @@ export class Search {
 
   get isRunning() {
     return this.#run !== null
+  }
+
+  get error() {
+    return this.#failure ?? this.#retried.values().next().value ?? null
+  }
+
+  /** Whether `error` may pass by itself. */
+  get isRetrying() {
+    return this.#failure === null && this.#retried.size > 0
   }
 
   get wantsRows() {
@@ -123,12 +131,29 @@ export class Search {
     void this.resume()
   }
 
+  /** @param {AbortSignal} signal */
+  async untilPinned(signal) {
+    while (this.lastPosition === null && this.isRunning)
+      await this.#world.sleep(PINNED_CHECK_MS, signal)
+    if (this.lastPosition === null) throw new AskError('The search has no results yet.')
+  }
+
+  /**
+   * Those of the list of fields, once it is complete and current.
+   * @param {AbortSignal} signal
+   */
+  async fieldNames(signal) {
+    const facets = this.facets.next === null && !this.#areSummariesOld ? this.facets : new Facets()
+    await this.#countFields(facets, signal)
+    return facets.fields.map(({ name }) => name)
+  }
+
   /**
    * The pages of all events that the total counts, in the order of the list.
    * @param {AbortSignal} signal
    */
   async *matches(signal) {
-    if (this.lastPosition === null) throw new AskError('The search has no results yet.')
+    await this.untilPinned(signal)
     const last = this.#followedTo
     const wanted = {
       ...{ ...this.range, sort: 'time', order: this.query.order },
@@ -156,14 +181,18 @@ export class Search {
     this.#run?.abort()
     const run = new AbortController()
     this.#run = run
-    this.error = null
+    this.#failure = null
+    if (this.#areSummariesOld) {
+      Object.assign(this, { facets: new Facets(), split: null, patterns: null, isSettled: false })
+      this.#areSummariesOld = false
+    }
     this.#world.changed()
     try {
       await this.#work(run.signal)
     } catch (error) {
       if (run.signal.aborted) return
       if (!(error instanceof AskError)) throw error
-      this.error = error
+      this.#failure = error
     }
     if (this.#run === run) this.stop()
   }
@@ -193,7 +222,7 @@ export class Search {
     const counted = pinned.then(async () => {
       while (this.countedTo > 0) await countPage()
     })
-    // Only these two need `lastPosition`: before it, they could miss an event that the total has.
+    // Before `lastPosition` is known, these two could miss an event that the total has.
     const shown = pinned.then(() =>
       Promise.all([this.#list(signal), this.#countFar(tally, signal)]),
     )
@@ -318,19 +347,18 @@ export class Search {
    * @param {Promise<void>} [pinned] resolves when `lastPosition` is known
    */
   async #summarize({ facets, split, patterns }, signal, pinned) {
+    const last = Promise.resolve(pinned).then(() => this.#followedTo)
     /** @type {import('./second-try.mjs').Get} */
     const get = async (route, parameters) => {
-      const isEarly = this.lastPosition === null
-      const all = { q: this.q, ...parameters, min_position: String(this.#followedTo) }
-      const [{ body }] = await Promise.all([this.#get(route, all, signal), pinned])
-      // Behind a load balancer, a node that lags would count too few, and make old patterns new.
-      const lags =
-        isEarly && /** @type {Histogram} */ (body).last_position < Number(this.lastPosition)
-      return lags ? get(route, parameters) : body
+      // The groups cover the same positions as the total, also at a node that lags or is ahead.
+      const to = await last
+      const bound = route === '/histogram' && { after: parameters.after || String(to + 1) }
+      const all = { q: this.q, ...parameters, ...bound, min_position: String(to) }
+      return (await this.#get(route, all, signal)).body
     }
     const wanted = [split, this.query.tab === 'patterns' ? patterns : null]
     const counts = wanted.map((one) => one?.count(get).then(this.#world.changed))
-    await Promise.all([...counts, this.#countFields(facets, signal)])
+    await Promise.all([last, ...counts, this.#countFields(facets, signal)])
   }
 
   /**
@@ -355,7 +383,7 @@ export class Search {
   async #follow(tally, signal) {
     const world = this.#world
     const slides = ageMsOf(this.query.since) !== null
-    let fields = { atMs: Number.NEGATIVE_INFINITY, isStale: false }
+    let summarizedMs = Number.NEGATIVE_INFINITY
     for (; this.listing.dropped === 0; await world.sleep(LIVE_REST_MS, signal)) {
       if (world.isHeld()) continue
       const after = String(this.#followedTo)
@@ -374,14 +402,15 @@ export class Search {
       this.#followedMs = world.nowMs()
       if (this.query.tab === 'events') this.listing.addNew(rows)
       if (slides) this.range = { since: instantText(tally.sinceMs) }
+      this.#areSummariesOld ||= rows.length > 0 || tally.untilMs !== untilMs
       world.changed()
-      fields.isStale ||= rows.length > 0 || tally.untilMs !== untilMs
-      const isDue = world.nowMs() >= fields.atMs + Math.max(LIVE_FIELDS_EVERY_MS, 10 * this.tookMs)
-      if (!fields.isStale || !isDue || !this.isSettled) continue
+      const isDue = world.nowMs() >= summarizedMs + Math.max(LIVE_FIELDS_EVERY_MS, 10 * this.tookMs)
+      if (!this.#areSummariesOld || !isDue || !this.isSettled) continue
       const summaries = this.#summariesOf(tally)
       await this.#summarize(summaries, signal)
       Object.assign(this, summaries)
-      fields = { atMs: world.nowMs(), isStale: false }
+      this.#areSummariesOld = false
+      summarizedMs = world.nowMs()
       world.changed()
     }
   }
@@ -418,22 +447,22 @@ export class Search {
    */
   async #get(route, parameters, signal) {
     const path = `${route}?${scopeOf(this.query, parameters)}`
-    for (let failure = /** @type {AskError | null} */ (null); ;) {
-      try {
-        const response = await this.#world.get(path, signal)
-        // A download outlives its search, and must not put that one in the place of a later one.
-        if (signal === this.#run?.signal) this.#endIfRestored(response.history)
-        signal.throwIfAborted()
-        if (this.error === failure) this.error = null
-        this.shard = response.shard
-        return { ...response, wasAway: failure !== null && failure.status !== 429 }
-      } catch (error) {
-        if (signal.aborted || !(error instanceof AskError) || !error.isTransient) throw error
-        failure = error
-        this.error = error
-        this.#world.changed()
-        await this.#world.sleep(error.retryAfterMs ?? RETRY_MS, signal)
-      }
+    const request = Symbol(route)
+    let wasAway = false
+    const onRetry = (/** @type {AskError} */ error) => {
+      wasAway ||= error.status !== 429
+      this.#retried.set(request, error)
+      this.#world.changed()
+    }
+    try {
+      const patience = { signal, onRetry, pause: this.#world.sleep }
+      const reply = await patiently(() => this.#world.get(path, signal), patience)
+      // A download outlives its search, and must not put that one in the place of a later one.
+      if (signal === this.#run?.signal) this.#endIfRestored(reply.history)
+      signal.throwIfAborted()
+      return { ...reply, wasAway }
+    } finally {
+      if (this.#retried.delete(request)) this.#world.changed()
     }
   }
 

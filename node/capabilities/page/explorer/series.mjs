@@ -1,6 +1,7 @@
 // What the chart draws: counts by level or by group, which are stacked, or percentiles, which are lines.
 
 import { Sketch } from '../../../../client/contract/query/sketch.mjs'
+import { counted, whole } from '../common/format.mjs'
 import { KINDS } from './tally.mjs'
 
 /**
@@ -10,17 +11,80 @@ import { KINDS } from './tally.mjs'
  * @property {(first: number, last: number) => number | null} over its value for these bars together
  */
 
-/** As many as explore.css has. */
+/**
+ * @typedef {import('./grouped.mjs').Group} Group
+ * @typedef {{ column: 'value' | 'count' | 'p50' | 'p95' | 'p99' | 'max', isAscending: boolean }} Order
+ */
+
+/** As many as groups.css has. */
 const COLOURS = 7
+const NAMES = new Intl.Collator('en', { numeric: true })
 export const PERCENTS = /** @type {const} */ ([50, 95, 99])
 
 export const colourOf = (/** @type {number} */ rank) => ({
-  'data-series': rank < COLOURS ? rank : 'rest',
+  'data-series': rank >= 0 && rank < COLOURS ? rank : 'rest',
 })
 
 /** @type {(value: string | null, by: string) => string} */
 export const groupName = (value, by) =>
   value === null ? (by === '' ? 'all events' : `no ${by}`) : value || '""'
+
+/** @type {(of: string) => Order} */
+export const worstFirst = (of) => ({ column: of === '' ? 'count' : 'p95', isAscending: false })
+
+/**
+ * Groups without a value in the column come last.
+ * @param {readonly Group[]} groups
+ * @param {Order} order
+ */
+export function sorted(groups, { column, isAscending }) {
+  return groups.toSorted((one, other) => {
+    const [a, b] = [one[column] ?? null, other[column] ?? null]
+    if (a === null || b === null) return Number(a === null) - Number(b === null)
+    const rising = column === 'value' ? NAMES.compare(`${a}`, `${b}`) : Number(a) - Number(b)
+    return isAscending ? rising : -rising
+  })
+}
+
+/**
+ * The groups that get a colour of their own.
+ * @param {readonly Group[]} groups
+ * @param {string} of
+ */
+export const chartedOf = (groups, of) =>
+  sorted(groups, worstFirst(of))
+    .filter(({ p95 }) => p95 !== null)
+    .slice(0, COLOURS)
+
+/**
+ * Says what the chart and its table leave out or merge.
+ * @param {Pick<import('./grouped.mjs').GroupCount, 'grouping' | 'result'>} split
+ */
+export function splitText({ grouping: { by, of, mask }, result }) {
+  if (result === null) return 'Not counted yet.'
+  const { groups, other } = result
+  const shown = chartedOf(groups, of).length
+  const rest = whole(groups.length - shown)
+  const choice =
+    of === ''
+      ? `The chart shows the ${shown} largest, and merges the other ${rest} in grey.`
+      : `The chart shows the ${shown} with the highest p95, and leaves out ${rest}.`
+  const without = [...groups, other].reduce((sum, one) => sum + (one?.without_number ?? 0), 0)
+  const notes = [
+    by && `${other ? 'More than ' : ''}${counted(groups.length, 'group')}.`,
+    by && shown < groups.length && choice,
+    mask && 'Values that differ only in numbers or ids are merged.',
+    without > 0 && `There is no number in ${of} for ${counted(without, 'event')}.`,
+    cutText(result),
+  ]
+  return notes.filter(Boolean).join(' ')
+}
+
+/** @param {import('./grouped.mjs').Counted | null} result */
+export const cutText = (result) =>
+  result?.other
+    ? `There are too many groups, so these counts lack ${counted(result.other.count, 'event')}, at most ${whole(result.unlisted_max ?? 0)} of each value. Narrow the search.`
+    : ''
 
 /**
  * @param {import('./tally.mjs').Tally} tally
@@ -47,14 +111,14 @@ export function seriesOf({ bars, sinceMs, stepMs }, split) {
       over: ranking(sketches, percent),
     }))
   }
-  const largest = groups.slice(0, COLOURS).map(({ value, counts, sketches = [] }, rank) => ({
+  const worst = chartedOf(groups, of).map(({ value, counts, sketches = [] }, rank) => ({
     name: groupName(value, by),
     colour: colourOf(rank),
     over: of === '' ? summing([counts.slice(gone)]) : ranking(sketches.slice(gone), 95),
   }))
-  if (of !== '') return largest
+  if (of !== '') return worst
   const rest = [...groups.slice(COLOURS), other].map((one) => one?.counts.slice(gone) ?? [])
-  return [...largest, { name: 'others', colour: colourOf(COLOURS), over: summing(rest) }]
+  return [...worst, { name: 'others', colour: colourOf(COLOURS), over: summing(rest) }]
 }
 
 /** @type {(rows: number[][]) => Series['over']} */

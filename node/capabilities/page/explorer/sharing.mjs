@@ -3,6 +3,7 @@
 import { AskError, urlOf } from '../common/ask.mjs'
 import { byId, element, setText } from '../common/dom.mjs'
 import { counted } from '../common/format.mjs'
+import { troubleText } from '../common/trouble.mjs'
 import { csvWith, fileOf, NDJSON } from './download.mjs'
 import { addressOf } from './query.mjs'
 
@@ -51,13 +52,13 @@ async function copyLink(search) {
 async function download(search, extension) {
   running = new AbortController()
   const { signal } = running
-  const format =
-    extension === 'csv' ? csvWith(search.facets.fields.map(({ name }) => name)) : NDJSON
   const progressed = (/** @type {number} */ count) =>
     setText(note, `Downloading: ${counted(count, 'event')} so far …`)
   progressed(0)
   showRunning(true)
   try {
+    await search.untilPinned(signal)
+    const format = extension === 'csv' ? csvWith(await search.fieldNames(signal)) : NDJSON
     const { file, count } = await fileOf(search.matches(signal), format, progressed)
     URL.revokeObjectURL(fileUrl)
     fileUrl = URL.createObjectURL(file)
@@ -65,7 +66,7 @@ async function download(search, extension) {
     const rounded = 'rawJSON' in JSON ? '' : ' This browser rounds numbers of more than 15 digits.'
     setText(note, `Downloaded ${counted(count, 'event')}.${rounded}`)
   } catch (error) {
-    const why = error instanceof AskError ? error.message : String(error)
+    const why = error instanceof AskError ? troubleText(error) : String(error)
     setText(note, signal.aborted ? 'The download was cancelled.' : `Nothing was downloaded. ${why}`)
   }
   running = null

@@ -108,15 +108,13 @@ function makeField({ name }) {
  */
 function showCharting(row, { name, values }, { by, of }, go) {
   const field = pathText(name)
-  // Ids are within paths and sentences. The digits of `web-1` or `404` are what tells them apart.
-  const mask = name !== 'topic' && values.some(({ value }) => /^\/|:\/\/| /.test(value))
   // A server writes `-` where it has no number.
   const numbers = values.filter(({ value }) => isNumber(value)).length
   /** @type {(text: string, title: string, isOn: boolean, change: Parameters<typeof go>[0]) => Switch} */
   const offer = (text, title, isOn, change) => ({ text, title, isOn, act: () => go(change) })
   const split = offer('Split', `Split by ${name}`, by === field, {
     by: by === field ? '' : field,
-    mask,
+    mask: false,
   })
   const rank = offer('p95', `p95 of ${name}`, of === field, { of: of === field ? '' : field })
   const isNumeric = numbers > 0 && 2 * numbers >= values.length

@@ -20,12 +20,15 @@ const list = byId('suggestions', HTMLDivElement)
 
 let shown = /** @type {{ word: Word, suggestions: Suggestion[] } | null} */ (null)
 let chosen = -1
+/** Also while the suggestions are on their way. */
+let isWanted = false
 let asking = new AbortController()
 
 /** @param {AskFields} askFields */
 export function completeWith(askFields) {
   const suggest = () => {
     close()
+    isWanted = true
     const { signal } = asking
     setTimeout(() => signal.aborted || void open(askFields, signal), PAUSE_MS)
   }
@@ -53,7 +56,7 @@ export function completeWith(askFields) {
     else if (key.key === 'ArrowDown') choose((chosen + 1) % count)
     else if (key.key === 'ArrowUp' && count > 0) choose((Math.max(chosen, 0) + count - 1) % count)
     else if ((key.key === 'Enter' || key.key === 'Tab') && chosen !== -1) take(chosen)
-    else if (key.key === 'Escape' && count > 0) close()
+    else if (key.key === 'Escape' && isWanted) close()
     else return close()
     key.preventDefault()
   })
@@ -95,6 +98,7 @@ async function open(askFields, signal) {
 function close() {
   asking.abort()
   asking = new AbortController()
+  isWanted = false
   shown = null
   list.replaceChildren()
   choose(-1)

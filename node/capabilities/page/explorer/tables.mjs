@@ -4,12 +4,21 @@ import { PLACEHOLDER } from '../../../../client/contract/query/masking.mjs'
 import { shortened } from '../../../../client/contract/query/patterns.mjs'
 import { quote } from '../../../../client/contract/query/query.mjs'
 import { button, byId, element, reconcile, setAttributes, setText } from '../common/dom.mjs'
-import { counted, measure, timeRange, whole } from '../common/format.mjs'
+import { measure, timeRange, whole } from '../common/format.mjs'
 import { narrowed } from './edits.mjs'
-import { colourOf, groupName, PERCENTS } from './series.mjs'
+import {
+  chartedOf,
+  colourOf,
+  cutText,
+  groupName,
+  PERCENTS,
+  sorted,
+  splitText,
+  worstFirst,
+} from './series.mjs'
 
 /**
- * @typedef {import('./grouped.mjs').Counted} Counted
+ * @typedef {import('./series.mjs').Order} Order
  * @typedef {import('./grouped.mjs').GroupCount} GroupCount
  * @typedef {import('./controls.mjs').Go} Go
  */
@@ -19,6 +28,9 @@ const part = (/** @type {string} */ id) => byId(id, HTMLElement)
 /** Thousands of rows are drawn once for each count, and not for each change of the page. */
 const drawn = /** @type {{ split?: unknown, patterns?: unknown }} */ ({})
 
+/** The user's choice holds until the chart shows another number. */
+let chosen = /** @type {{ of: string, order: Order } | null} */ (null)
+
 /**
  * @param {import('./search.mjs').Search} search
  * @param {Go} go
@@ -26,19 +38,30 @@ const drawn = /** @type {{ split?: unknown, patterns?: unknown }} */ ({})
 export function showSplit({ split, q }, go) {
   part('split').hidden = split === null
   if (split === null || drawn.split === (split.result ?? split)) return
+  drawn.split = split.result ?? split
+  showGroups(split, q, go)
+  part('masking').hidden = split.grouping.by === ''
+  byId('mask', HTMLInputElement).checked = split.grouping.mask
+  setText(part('split-note'), splitText(split))
+}
+
+/**
+ * @param {GroupCount} split
+ * @param {string} q
+ * @param {Go} go
+ */
+function showGroups(split, q, go) {
   const { grouping, result } = split
-  drawn.split = result ?? split
-  const { by, of, mask } = grouping
-  const groups = result?.groups ?? []
+  const { by, of } = grouping
+  const order = chosen?.of === of ? chosen.order : worstFirst(of)
+  const groups = sorted(result?.groups ?? [], order)
+  const charted = chartedOf(result?.groups ?? [], of)
   const percentiles = PERCENTS.map((percent) => /** @type {const} */ (`p${percent}`))
   const statistics = of === '' ? [] : /** @type {const} */ ([...percentiles, 'max'])
-  part('split-head').replaceChildren(
-    element('th', {}, by || of),
-    element('th', {}, 'Events'),
-    ...statistics.map((name, rank) =>
-      element('th', by === '' && name !== 'max' ? colourOf(rank) : {}, name),
-    ),
-  )
+  showHead(['value', 'count', ...statistics], grouping, order, (wanted) => {
+    chosen = { of, order: wanted }
+    showGroups(split, q, go)
+  })
   /** @param {import('./grouped.mjs').Group} group */
   const make = ({ value, example }) => {
     const name = element('bdi', { class: value === null && 'muted' }, groupName(value, by))
@@ -50,23 +73,40 @@ export function showSplit({ split, q }, go) {
   const keyOf = (/** @type {{ value: unknown }} */ { value }) =>
     JSON.stringify([value, grouping, q])
   reconcile(part('split-rows'), groups, keyOf, make, (row, group) => {
-    const texts = [whole(group.count), ...statistics.map((name) => measure(group[name] ?? null))]
+    const count = `${group.count_max === undefined ? '' : '≥ '}${whole(group.count)}`
+    const texts = [count, ...statistics.map((name) => measure(group[name] ?? null))]
     const [label, ...cells] = row.cells
-    if (label && by !== '') setAttributes(label, colourOf(groups.indexOf(group)))
+    if (label && by !== '') setAttributes(label, colourOf(charted.indexOf(group)))
     for (const [place, cell] of cells.entries()) setText(cell, texts[place] ?? '')
   })
-  part('masking').hidden = by === ''
-  byId('mask', HTMLInputElement).checked = mask
-  const without = [...groups, result?.other].reduce(
-    (sum, one) => sum + (one?.without_number ?? 0),
-    0,
-  )
-  const notes = result && [
-    by && `${counted(groups.length, 'group')}.`,
-    without > 0 && `There is no number in ${of} for ${counted(without, 'event')}.`,
-    cutText(result),
-  ]
-  setText(part('split-note'), notes?.filter(Boolean).join(' ') ?? 'Not counted yet.')
+}
+
+/**
+ * @param {readonly Order['column'][]} columns
+ * @param {GroupCount['grouping']} grouping
+ * @param {Order} order
+ * @param {(order: Order) => void} sort
+ */
+function showHead(columns, { by, of }, order, sort) {
+  /** @param {Order['column']} column */
+  const make = (column) => {
+    const title = column === 'value' ? by || of : column === 'count' ? 'Events' : column
+    if (by !== '')
+      return element('th', {}, element('button', { type: 'button', class: 'sorter' }, title))
+    const rank = PERCENTS.findIndex((percent) => column === `p${percent}`)
+    return element('th', rank === -1 ? {} : colourOf(rank), title)
+  }
+  const keyOf = (/** @type {string} */ column) => JSON.stringify([column, by, of])
+  reconcile(part('split-head'), columns, keyOf, make, (head, column) => {
+    const sorter = head.querySelector('button')
+    if (sorter === null) return
+    const isSorted = column === order.column
+    setAttributes(head, {
+      'aria-sort': isSorted && (order.isAscending ? 'ascending' : 'descending'),
+    })
+    const isAscending = isSorted ? !order.isAscending : column === 'value'
+    sorter.onclick = () => sort({ column, isAscending })
+  })
 }
 
 /**
@@ -85,12 +125,6 @@ function filterOf(value, { by, mask }, q) {
   // A message can be in any of several fields.
   return { q: narrowed(q, by === 'message' ? text : `${by}:${text}${isCut ? '*' : ''}`, false) }
 }
-
-/** @param {Counted | null} result */
-const cutText = (result) =>
-  result?.other
-    ? `There are too many groups, so these counts lack ${counted(result.other.count, 'event')}, at most ${whole(result.unlisted_max ?? 0)} of each value. Narrow the search.`
-    : ''
 
 /**
  * @param {import('./search.mjs').Search} search

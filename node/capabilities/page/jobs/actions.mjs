@@ -3,13 +3,14 @@
 import { AFTER_REMOVAL, droppedBy } from '../../../../client/contract/api/group-removal.mjs'
 import { shownStateOf } from '../../../../client/contract/api/queue-discards.mjs'
 import { PASSES_OF_SOURCE } from '../../../../client/contract/api/queue-sources.mjs'
-import { AskError } from '../common/ask.mjs'
+import { AskError, ask, connection, patiently } from '../common/ask.mjs'
 import { button, byId, setAttributes, setText } from '../common/dom.mjs'
 import { counted, whole } from '../common/format.mjs'
 import { address } from '../common/job.mjs'
+import { troubleText } from '../common/trouble.mjs'
 import { Change, PENDING, POSITIONS_PER_REQUEST } from './changes.mjs'
 import { noteFocus } from './focus.mjs'
-import { get, getMessages, nullFor, patiently, send, shard } from './requests.mjs'
+import { get, getMessages, nullFor, PATIENCE_MS } from './requests.mjs'
 
 /**
  * @typedef {import('./requests.mjs').Listing} Listing
@@ -81,7 +82,8 @@ async function steer(action, shown) {
  */
 export function setPaused({ topic, group }, paused) {
   return report(async () => {
-    await send('PUT', '/queue/groups', { topic, group, paused, create_group: false })
+    const content = { topic, group, paused, create_group: false }
+    await ask('/queue/groups', { method: 'PUT', content })
     setText(
       outcome,
       `The group ${group} is ${paused ? 'paused. Its workers finish what they have' : 'resumed'}.`,
@@ -98,9 +100,9 @@ export async function removeGroup({ topic, group }) {
   isBusy = true
   await report(async () => {
     const { groups } = await get('/queue/groups', { topic, group })
-    const title = `Remove the group ${group} of ${topic}${shard === null ? '' : ' in this shard'}?`
+    const title = `Remove the group ${group} of ${topic}${connection.shard === null ? '' : ' in this shard'}?`
     if (!(await asks(title, `This drops ${droppedBy(groups)}. ${AFTER_REMOVAL}`, 'Remove'))) return
-    await send('DELETE', address('/queue/groups', { topic, group }))
+    await ask(address('/queue/groups', { topic, group }), { method: 'DELETE' })
     location.replace('jobs')
   }).finally(() => {
     isBusy = false
@@ -177,7 +179,7 @@ async function positionsOf({ topic, group, state: chosen, reason = null, source 
       setText(outcome, `Listing the messages: ${whole(found.size)} so far …`)
       const limit = Math.min(count - found.size, POSITIONS_PER_REQUEST)
       const query = { topic, group, state, reason, source, after, limit }
-      const page = await patiently(() => getMessages(query))
+      const page = await patiently(() => getMessages(query), { patienceMs: PATIENCE_MS })
       for (const { position } of page.messages) found.add(position)
       after = page.next
     }
@@ -193,7 +195,7 @@ async function report(act) {
     await act()
   } catch (error) {
     if (!(error instanceof AskError)) throw error
-    setText(outcome, `${outcome.textContent} ${error.message}`.trim())
+    setText(outcome, `${outcome.textContent} ${troubleText(error)}`.trim())
     setAttributes(outcome, { 'data-tone': 'bad' })
   }
   document.dispatchEvent(new Event('steered'))

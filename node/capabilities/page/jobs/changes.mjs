@@ -3,9 +3,10 @@
 
 import { PENDING_STATES } from '../../../../client/contract/api/queue-sources.mjs'
 import { sendWithoutRefused } from '../../../../client/contract/api/refused-positions.mjs'
-import { AskError } from '../common/ask.mjs'
+import { AskError, ask, patiently } from '../common/ask.mjs'
 import { counted, whole } from '../common/format.mjs'
-import { patiently, send } from './requests.mjs'
+import { troubleText } from '../common/trouble.mjs'
+import { PATIENCE_MS } from './requests.mjs'
 
 /** @typedef {{ redriven?: number, stopped_early?: true, discarded?: number[] }} Answer */
 
@@ -50,10 +51,10 @@ export class Change {
       show(`${this.#action.doing} … ${this.#share} so far. Keep this page open. ${trouble}`.trim())
     const how = {
       send: (/** @type {readonly number[]} */ part) =>
-        patiently(
-          () => this.#send(part),
-          (error) => showProgress(`${error.message} Trying again …`),
-        ),
+        patiently(() => this.#send(part), {
+          patienceMs: PATIENCE_MS,
+          onRetry: (error) => showProgress(troubleText(error, true)),
+        }),
       refusedBy: (/** @type {unknown} */ error) =>
         error instanceof AskError ? error.positions : [],
     }
@@ -72,9 +73,11 @@ export class Change {
   /** @param {readonly number[]} positions */
   async #send(positions) {
     const { topic, group, state } = this.#listing
-    const request = { topic, group, positions, state: state === PENDING ? PENDING_STATES : state }
+    const content = { topic, group, positions, state: state === PENDING ? PENDING_STATES : state }
     try {
-      const answer = /** @type {Answer} */ (await send('POST', this.#action.route, request))
+      const answer = /** @type {Answer} */ (
+        await ask(this.#action.route, { method: 'POST', content })
+      )
       this.count += answer.redriven ?? answer.discarded?.length ?? 0
       this.isFull ||= answer.stopped_early === true
     } catch (error) {

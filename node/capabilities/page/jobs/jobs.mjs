@@ -2,15 +2,16 @@
 
 import { backlogOf } from '../../../../client/contract/api/queue-sources.mjs'
 import { fieldTerm } from '../../../../client/contract/query/query.mjs'
-import { AskError } from '../common/ask.mjs'
+import { AskError, connection } from '../common/ask.mjs'
 import { byId, setAttributes, setText } from '../common/dom.mjs'
 import { address } from '../common/job.mjs'
+import { bannerIn, OVERDUE, troubleText } from '../common/trouble.mjs'
 import { removeGroup } from './actions.mjs'
 import { findJobs } from './find.mjs'
 import { noteFocus } from './focus.mjs'
 import { COUNTED, groupsWanted, showGroups } from './group-table.mjs'
 import { showBulk, showMessages, showReasons, showSources } from './lists.mjs'
-import { get, getMessages, nullFor, shard } from './requests.mjs'
+import { get, getMessages, nullFor } from './requests.mjs'
 
 /** @typedef {import('./requests.mjs').Listing} Listing */
 
@@ -28,6 +29,10 @@ const idField = byId('id', HTMLInputElement)
 const sourceField = byId('source', HTMLInputElement)
 const sourceSearch = byId('find-source', HTMLFormElement)
 const remove = byId('remove', HTMLButtonElement)
+const banner = bannerIn(byId('trouble', HTMLParagraphElement))
+
+/** Of the last refresh. */
+let failure = /** @type {AskError | null} */ (null)
 
 async function showView() {
   const { id, topic, group = 'default' } = asked
@@ -134,7 +139,7 @@ async function showJob(id) {
   const { messages, isComplete } = await findJobs(id, asked)
   const none = messages
     ? 'The event is stored, but no consumer group has its topic.'
-    : `No event that you may read has this id${shard === null ? '' : ' in this shard'}.`
+    : `No event that you may read has this id${connection.shard === null ? '' : ' in this shard'}.`
   const rest = `Not all CloudEvents were searched; for the others, search the events for ${fieldTerm('event_id', id)}.`
   showMessages(messages ?? [], {
     title: 'Its state in each group',
@@ -150,17 +155,23 @@ function hidePanels() {
   restoreFocus()
 }
 
+function showTrouble() {
+  const trouble = failure ? troubleText(failure, true) : connection.overdue > 0 ? OVERDUE : ''
+  banner(trouble, failure)
+  setAttributes(document.body, { 'data-live': trouble ? 'no' : 'yes' })
+}
+
 async function refresh() {
-  let trouble = ''
   try {
     await showView()
+    failure = null
   } catch (error) {
     if (!(error instanceof AskError)) throw error
-    trouble = error.message
+    failure = error
     if (error.code === 'group_not_found') hidePanels()
   }
-  setText(byId('trouble', HTMLParagraphElement), trouble)
-  setAttributes(document.body, { 'data-live': trouble ? 'no' : 'yes' })
+  showTrouble()
+  const { shard } = connection
   const { timeZone } = Intl.DateTimeFormat().resolvedOptions()
   setText(
     byId('viewpoint', HTMLParagraphElement),
@@ -196,4 +207,5 @@ sourceSearch.addEventListener('submit', (submit) => {
   const { topic, group } = asked
   location.assign(address('jobs', { topic, group, source: sourceField.value || null }))
 })
+connection.addEventListener('change', showTrouble)
 void keepFresh()

@@ -12,7 +12,7 @@ const total = byId('cache-total', HTMLParagraphElement)
 const note = byId('cache-note', HTMLParagraphElement)
 
 export const refreshCache = limited(EVERY_MS, async () => {
-  const metrics = await ask('/metrics', {}, (text) => text)
+  const metrics = await ask('/metrics', { parse: String })
   show((name) => figureIn(String(metrics), `sekali_cache_${name}`))
 })
 

@@ -72,6 +72,6 @@ export function showBand(periods, unknownMs, placeOf) {
       if (leader === null) return part('no leader', ms, 'gap')
       return part(`${leader} · term ${term}`, ms, 'period', placeOf(leader))
     }),
-    part('no answer', unknownMs, 'unknown muted'),
+    part('not known', unknownMs, 'unknown muted'),
   )
 }

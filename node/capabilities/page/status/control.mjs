@@ -4,13 +4,22 @@
 
 import { element } from '../common/dom.mjs'
 
+/** How long a note stays on the card of a node that runs. */
+const NOTE_MS = 5_000
+
+/** By card: when its note has become untrue, provided that the node runs. */
+const expiries = /** @type {WeakMap<Element, number>} */ (new WeakMap())
+
 /**
  * @param {Element} card the part of the page that shows this node
  * @param {string} node
  * @param {string | null} controlUrl null if there is no such program
+ * @param {boolean} isRunning
  */
-export function showControl(card, node, controlUrl) {
+export function showControl(card, node, controlUrl, isRunning) {
   const shown = card.querySelector('.control')
+  if (!isRunning) expiries.set(card, 0)
+  else if (performance.now() > (expiries.get(card) ?? 0)) shown?.lastElementChild?.replaceChildren()
   if (shown?.getAttribute('data-url') === controlUrl) return
   shown?.remove()
   if (controlUrl === null) return
@@ -23,6 +32,7 @@ export function showControl(card, node, controlUrl) {
     const made = element('button', { type: 'button', 'aria-label': `${title} ${node}` }, title)
     made.addEventListener('click', async () => {
       note.textContent = await order(`${controlUrl}/nodes/${encodeURIComponent(node)}/${action}`)
+      expiries.set(card, performance.now() + NOTE_MS)
     })
     return made
   }

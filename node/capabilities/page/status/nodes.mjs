@@ -10,7 +10,7 @@ import { showControl } from './control.mjs'
  *
  * @typedef {object} Moment
  * @property {boolean} live true if the last answer is new
- * @property {boolean} asleep true if the page itself has not asked since the last answer
+ * @property {boolean} asleep true if the page has not asked since the last answer, or was refused
  * @property {number} elapsedMs time since the last answer
  * @property {number} term the term of the node that answered
  * @property {string | null} controlUrl the address for killing and restarting nodes, or null
@@ -28,7 +28,7 @@ const FACTS = /** @type {const} */ ([
   ['term', 'Term'],
   ['applied', 'Applied'],
   ['lag', 'Lag'],
-  ['events', 'Events'],
+  ['events', 'Accepted'],
   ['packed', 'Packed'],
   ['disk', 'Free disk'],
   ['digest', 'Digest'],
@@ -116,7 +116,7 @@ function updateCard(card, node, place, { live, asleep, elapsedMs, term, controlU
   fact('digest', ...digestFact(node, fresh, elapsedMs))
   fact('heard', heardText(node, fresh, ageMs))
   showWhich(card, node, self)
-  showControl(card, node.node_id, controlUrl)
+  showControl(card, node.node_id, controlUrl, fresh)
 }
 
 /** @param {number} lag */

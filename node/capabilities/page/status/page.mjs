@@ -7,8 +7,9 @@
 import { AskError, ask } from '../common/ask.mjs'
 import { byId, setAttributes, setText } from '../common/dom.mjs'
 import { coarseSpan, whole } from '../common/format.mjs'
+import { bannerIn, troubleText } from '../common/trouble.mjs'
 import { refreshCache } from './cache.mjs'
-import './forms.mjs'
+import { showLeaderless } from './forms.mjs'
 import { refreshLocks } from './locks.mjs'
 import { showNodes } from './nodes.mjs'
 import { showPace } from './pace.mjs'
@@ -18,6 +19,8 @@ import { judge, LIVE_MS, waitingText } from './verdict.mjs'
 /** @typedef {import('../../../../client/contract/api/overview.ts').Overview} Overview */
 
 const ASK_EVERY_MS = 500
+/** Short, so that the page is back soon after a cut in the network. */
+const TIMEOUT_MS = 5_000
 
 const headline = byId('headline', HTMLHeadingElement)
 const detail = byId('detail', HTMLParagraphElement)
@@ -30,7 +33,10 @@ const pause = byId('pause', HTMLButtonElement)
 const nodes = byId('nodes', HTMLUListElement)
 const waiting = byId('waiting', HTMLParagraphElement)
 const topicsTotal = byId('topics-total', HTMLParagraphElement)
+const banner = bannerIn(byId('trouble', HTMLParagraphElement))
 
+/** Of the last request. */
+let refusal = /** @type {AskError | null} */ (null)
 let overview = /** @type {Overview | null} */ (null)
 let answeredMs = performance.now()
 /**
@@ -57,11 +63,13 @@ async function update() {
   if (asking || paused) return
   asking = true
   try {
-    overview = /** @type {Overview} */ (await ask('/overview'))
+    overview = /** @type {Overview} */ (await ask('/overview', { timeoutMs: TIMEOUT_MS }))
+    refusal = null
     answeredMs = performance.now()
   } catch (error) {
-    // There was no answer, so the page shows how old the last one is.
     if (!(error instanceof AskError)) throw error
+    // Of an outage, the headline says how long it has lasted.
+    refusal = error.isOutage ? null : error
   } finally {
     asking = false
   }
@@ -74,12 +82,15 @@ function show() {
   const elapsedMs = nowMs - answeredMs
   const askingMs = nowMs - Math.max(answeredMs, resumedMs)
   const live = overview !== null && elapsedMs <= LIVE_MS
-  const { tone, ...words } = judge({ overview, elapsedMs, askingMs, paused })
+  const isRefused = refusal !== null
+  const { tone, ...words } = judge({ overview, elapsedMs, askingMs, paused, isRefused })
+  banner(refusal === null ? '' : troubleText(refusal, !paused), refusal)
+  showLeaderless(live && overview?.leader_id === null)
   setText(headline, words.headline)
   setText(detail, words.detail)
   setText(spoken, words.spoken)
   setAttributes(verdict, { 'data-tone': tone })
-  const asleep = paused || (!live && askingMs <= LIVE_MS)
+  const asleep = paused || (!live && (isRefused || askingMs <= LIVE_MS))
   setAttributes(signal, { 'data-tone': asleep ? 'unknown' : live ? 'good' : 'bad' })
   setText(liveness, livenessText(live, asleep, elapsedMs))
   setAttributes(document.body, { 'data-live': live ? 'yes' : 'no' })
@@ -100,13 +111,14 @@ function show() {
  */
 function livenessText(live, asleep, elapsedMs) {
   if (paused) return 'paused'
+  if (refusal !== null) return 'refused'
   if (asleep) return overview === null ? 'connecting' : 'asking again'
   if (live) return 'live'
   return overview === null ? 'no answer' : `no answer for ${coarseSpan(elapsedMs)}`
 }
 
 async function refreshLists() {
-  if (overview === null || paused) return
+  if (overview === null || paused || refusal !== null) return
   await Promise.all([refreshTopics(), refreshLocks(), refreshCache()])
 }
 

@@ -1,9 +1,10 @@
 // Shows a list of topics, each with the number of its events and its last arrival, and marks logs that no
 // retention rule limits. Each leads to its events in the explorer.
 
-import { ask, limited } from '../common/ask.mjs'
+import { AskError, ask, limited } from '../common/ask.mjs'
 import { byId, element, reconcile, setAttributes, setText } from '../common/dom.mjs'
 import { localTime, whole } from '../common/format.mjs'
+import { troubleText } from '../common/trouble.mjs'
 import { addressOf } from '../explorer/query.mjs'
 import { hasLogs, hasRule } from './kept.mjs'
 
@@ -15,10 +16,13 @@ import { hasLogs, hasRule } from './kept.mjs'
 
 const TOPICS_SHOWN = 12
 const EVERY_MS = 2_000
+const ARRIVAL_TIMEOUT_MS = 2_000
+const COUNTED = 'Each number counts all accepted events, also deleted ones.'
 /** The node adds up the bytes of each rule for this request. */
 const RULES_EVERY_MS = 30_000
 
 const list = byId('topics', HTMLUListElement)
+const note = byId('topics-note', HTMLParagraphElement)
 const first = byId('topics-first', HTMLButtonElement)
 const next = byId('topics-next', HTMLButtonElement)
 
@@ -51,9 +55,10 @@ async function refresh() {
   const query = new URLSearchParams({ limit: String(TOPICS_SHOWN) })
   if (from !== null) query.set('after', from)
   const page = /** @type {{ topics: TopicSummary[], next: string | null }} */ (
-    await ask(`/topics?${query}`)
+    await ask(`/topics?${query}`).catch(explain)
   )
   if (from !== after) return
+  setText(note, page.topics.length > 0 ? COUNTED : '')
   nextAfter = page.next
   const most = Math.max(1, ...page.topics.map(({ events }) => events))
   const rows = /** @type {Map<Element, TopicSummary>} */ (new Map())
@@ -86,12 +91,27 @@ async function refresh() {
 }
 
 /**
+ * @param {unknown} error
+ * @returns {never}
+ */
+function explain(error) {
+  if (error instanceof AskError && error.status === 403) {
+    list.replaceChildren()
+    first.hidden = next.hidden = true
+    setText(note, 'To see the topics, you need the right to read all of them.')
+  } else if (error instanceof AskError && !error.isOutage) setText(note, troubleText(error, true))
+  throw error
+}
+
+/**
  * @param {TopicSummary} summary
  * @returns {Promise<Arrival>}
  */
 async function arrivalOf({ topic, last_position: position }) {
   const wanted = { topic, after: String(position - 1), min_position: String(position), limit: '1' }
-  const page = await ask(`/events?${new URLSearchParams(wanted)}`).catch(() => null)
+  const page = await ask(`/events?${new URLSearchParams(wanted)}`, {
+    timeoutMs: ARRIVAL_TIMEOUT_MS,
+  }).catch(() => null)
   // One event that is too large for the link must not hold up the other topics. Position 0 asks again.
   if (page === null)
     return { position: 0, text: 'last arrival unknown', isLog: hasLogs(topic, undefined) }

@@ -14,6 +14,7 @@ import { leaderlessMs, periodsOf } from './periods.mjs'
  * @property {number} elapsedMs time since the last answer, or since the page was opened
  * @property {number} askingMs for how much of this time the page has asked without an answer
  * @property {boolean} paused true if the user has paused the page
+ * @property {boolean} [isRefused] true if the node has refused the last request, and so is running
  *
  * @typedef {object} Verdict
  * @property {'good' | 'warn' | 'bad' | 'unknown'} tone
@@ -31,9 +32,10 @@ const NO_SPARE = 'If one more node fails, they must wait.'
  * @param {Situation} situation
  * @returns {Verdict}
  */
-export function judge({ overview, elapsedMs, askingMs, paused }) {
-  if (overview === null) return unanswered(askingMs)
+export function judge({ overview, elapsedMs, askingMs, paused, isRefused }) {
   const past = elapsedMs > LIVE_MS
+  if (isRefused && !paused && (past || overview === null)) return refused(overview, elapsedMs)
+  if (overview === null) return unanswered(askingMs)
   if (past && (paused || askingMs <= LIVE_MS)) return judgedBefore(overview, elapsedMs, paused)
   if (past) return lost(overview, elapsedMs)
   if (overview.leader_id === null) return leaderless(overview, elapsedMs)
@@ -48,6 +50,16 @@ export function waitingText({ waiting = [] }) {
   if (waiting.length === 0) return ''
   const names = `${list(waiting)} ${waiting.length === 1 ? 'is' : 'are'}`
   return `${names} connected and waiting to be added: sekali members add ${waiting[0]}`
+}
+
+/**
+ * @param {Overview | null} overview
+ * @param {number} elapsedMs
+ */
+function refused(overview, elapsedMs) {
+  const headline = `${overview?.node_id ?? 'This node'} refuses the requests of this page`
+  const detail = overview === null ? '' : `The data below are from ${coarseSpan(elapsedMs)} ago.`
+  return say('unknown', `${headline}.`, detail, headline)
 }
 
 /** @param {number} askingMs */
@@ -167,15 +179,15 @@ function whyNotReady({ node_id, report, membership, health, unreachable_from }) 
 function agreement({ nodes }) {
   const own = nodes.find(({ self }) => self)
   const events = own?.report?.last_position ?? 0
-  const stored = `${whole(events)} ${events === 1 ? 'event' : 'events'} stored`
+  const accepted = `${whole(events)} ${events === 1 ? 'event' : 'events'} accepted so far`
   const others = nodes.filter(({ self }) => !self)
   const uncompared = others.filter(({ digest_check: check }) => check === null)
-  if (others.length === 0) return `${stored}.`
+  if (others.length === 0) return `${accepted}.`
   if (uncompared.length > 0) {
     const names = list(uncompared.map(({ node_id }) => node_id))
-    return `${stored}; not yet compared with ${names}.`
+    return `${accepted}; not yet compared with ${names}.`
   }
-  return `${stored}, the same on all ${nodes.length} nodes: the digests are equal.`
+  return `${accepted}, the same on all ${nodes.length} nodes: the digests are equal.`
 }
 
 /**

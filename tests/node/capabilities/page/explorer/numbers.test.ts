@@ -10,6 +10,11 @@ import {
 import { previewOf } from '../../../../../node/capabilities/page/explorer/fields.mjs'
 import { Patterns } from '../../../../../node/capabilities/page/explorer/grouped.mjs'
 import { soughtBy } from '../../../../../node/capabilities/page/explorer/marks.mjs'
+import {
+  chartedOf,
+  sorted,
+  splitText,
+} from '../../../../../node/capabilities/page/explorer/series.mjs'
 import { hasRule } from '../../../../../node/capabilities/page/status/kept.mjs'
 import { TopicPattern } from '../../../../../node/util/topic-pattern.ts'
 import fc from '../../../../properties.ts'
@@ -63,6 +68,36 @@ test.each([
 ])('in CSV, %j is no formula, as a name or as a value', (text, cell) => {
   expect(csvWith([text]).head).toContain(`,${cell},`)
   expect(csvWith(['a']).lineOf(eventOf({ a: text }))).toContain(`,${cell},`)
+})
+
+test.each(['a;-b', ';"=1', 'a\\; @b\t+c'])(
+  'in CSV, the payload with %j is as stored, and no formula',
+  (a) => {
+    const line = csvWith([]).lineOf(eventOf({ [a]: a }))
+    const cell = line.slice(line.indexOf('"{') + 1, -3)
+
+    expect(JSON.parse(cell.replaceAll('""', '"'))).toEqual({ [a]: a })
+    expect(cell).not.toMatch(/[;\t][ "]*[=+@-]/)
+  },
+)
+
+test('a group without a number is not charted, and comes last in both orders', () => {
+  const groups = [null, 5, 40].map((p95) => ({ value: `r${p95}`, count: 1, counts: [1], p95 }))
+  const p95s = (some: { p95?: number | null }[]) => some.map(({ p95 }) => p95)
+
+  expect(p95s(chartedOf(groups, 'ms'))).toEqual([40, 5])
+  expect(p95s(sorted(groups, { column: 'p95', isAscending: true }))).toEqual([5, 40, null])
+})
+
+test('a split says what it merges', () => {
+  const groups = [...'abcdefghi'].map((value) => ({ value, count: 1, counts: [1] }))
+  const result = { groups, other: { count: 5 }, unlisted_max: 1 }
+
+  expect(splitText({ grouping: { by: 'path', of: '', mask: true }, result })).toBe(
+    'More than 9 groups. The chart shows the 7 largest, and merges the other 2 in grey. ' +
+      'Values that differ only in numbers or ids are merged. ' +
+      'There are too many groups, so these counts lack 5 events, at most 1 of each value. Narrow the search.',
+  )
 })
 
 test('a download that is too large fails, and is not cut', async () => {

@@ -5,6 +5,7 @@ import { setImmediate as turn } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
 import { cursorText, readCursor } from '../../../../../client/contract/query/time-cursor.mjs'
 import { AskError } from '../../../../../node/capabilities/page/common/ask.mjs'
+import { Listing } from '../../../../../node/capabilities/page/explorer/listing.mjs'
 import { progressOf } from '../../../../../node/capabilities/page/explorer/progress.mjs'
 import { readQuery } from '../../../../../node/capabilities/page/explorer/query.mjs'
 import { Search } from '../../../../../node/capabilities/page/explorer/search.mjs'
@@ -16,7 +17,8 @@ const POSITIONS_A_PAGE = 70
 /** Every second position matches. All have the same time, unless `times` has another. */
 function respond(url: URL, last: number, times: Record<number, string>) {
   const given = Object.fromEntries(url.searchParams)
-  if (url.pathname === '/fields') return { matches: 1, sampled: false, fields: [], next: null }
+  const fields = [{ name: 'ms', count: 1, values: [] }]
+  if (url.pathname === '/fields') return { matches: 1, sampled: false, fields, next: null }
   const eventAt = (position: number) => ({ position, timestamp: times[position] ?? TIMESTAMP })
   const isLive = given.wait !== undefined
   const isByTime = given.sort === 'time'
@@ -59,6 +61,7 @@ function start(address: string, last: number) {
     sleptMs: [] as number[],
     isHeld: false,
     isOutdated: false,
+    shownErrors: [] as (string | undefined)[],
   }
   const search = new Search(readQuery(address), {
     get: async (path) => {
@@ -82,7 +85,9 @@ function start(address: string, last: number) {
     },
     nowMs: () => log.nowMs,
     isHeld: () => log.isHeld,
-    changed: () => {},
+    changed: () => {
+      log.shownErrors.push(search.error?.message)
+    },
     outdated: () => {
       log.isOutdated = true
     },
@@ -226,6 +231,67 @@ test('groups add up to the total, although another node counts them and lags', a
   expect([search.split?.result?.groups[0]?.count, total(search)]).toEqual([10, 10])
 })
 
+test('groups add up to the total, although the log grows', async () => {
+  const { log, search } = start('?by=host', 10)
+  log.growth = 10
+
+  await search.resume()
+
+  expect([search.split?.result?.groups[0]?.count, total(search)]).toEqual([10, 10])
+})
+
+test('groups add up to the total when live mode ends between two of their counts', async () => {
+  const { log, search } = start('?by=host&live', 20)
+  const grouped = () => search.split?.result?.groups[0]?.count
+  void search.resume()
+  await until(() => search.isSettled)
+  log.last = 22
+  await until(() => grouped() === 11)
+  log.last = 24
+  await until(() => total(search) === 12)
+
+  log.last = 40
+  search.view({ ...search.query, live: false })
+  await until(() => !search.isRunning)
+
+  expect([grouped(), total(search)]).toEqual([12, 12])
+})
+
+test.each([120, 1_500])(
+  'live mode lists a current event above %i from the future, and Older misses none',
+  (ahead) => {
+    const rowAt = (position: number, timestamp: string) => ({
+      event: { position, topic: 't', event_id: `${position}`, timestamp, received_at: TIMESTAMP },
+      size: 1,
+    })
+    const future = Array.from({ length: ahead }, (_, place) =>
+      rowAt(ahead - place, '2026-01-31T19:00:00Z'),
+    )
+    const current = rowAt(ahead + 1, '2026-01-31T11:59:01Z')
+    const all = [...future, current]
+    const listing = new Listing('desc')
+    const seen = new Set<number>()
+    const listed = () => listing.rows.map(({ event }) => event.position)
+    listing.addPage(future.slice(-100), 'more', ahead)
+    listing.addNew(future.slice(0, -100))
+
+    listing.addNew([current])
+
+    expect(listed()[0]).toBe(ahead + 1)
+    for (listing.wantMore(); !listing.isComplete; listing.wantMore()) {
+      for (const position of listed()) seen.add(position)
+      const after = readCursor(listing.page.after!)!.after!.position
+      const page = all
+        .slice(all.findIndex(({ event }) => event.position === after) + 1)
+        .slice(0, 100)
+      const next = page.length < 100 ? null : cursorText({ after: page.at(-1)!.event })
+      listing.addPage(page, next, ahead + 1)
+    }
+    expect(new Set(listed()).size).toBe(listed().length)
+    expect(seen.union(new Set(listed())).size).toBe(ahead + 1)
+  },
+)
+
 test('in live mode, events leave the groups with the range, although none arrives', async () => {
   const { log, search } = start('?by=host&live', 20)
   void search.resume()
@@ -244,6 +310,27 @@ test('there is no download before the search knows its range', async () => {
   const { search } = start('?until=2026-01-01T00:00:00Z', 20)
 
   await expect(download(search)).rejects.toThrow('no results yet')
+})
+
+test('a download waits for the first results and for the fields', async () => {
+  const { search } = start('', 20)
+  const { signal } = new AbortController()
+
+  void search.resume()
+  const names = search.fieldNames(signal)
+
+  expect((await download(search)).flat()).toHaveLength(10)
+  expect(await names).toEqual(['ms'])
+})
+
+test('the outage that a download meets is shown until the download goes on', async () => {
+  const { log, search } = start('', 20)
+  await search.resume()
+  Object.assign(log, { failures: [new AskError('away')], shownErrors: [] })
+
+  await download(search)
+
+  expect(log.shownErrors).toEqual(['away', undefined])
 })
 
 test('a restore fails a download, which begins no search', async () => {

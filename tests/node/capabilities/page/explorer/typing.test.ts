@@ -7,7 +7,11 @@ import {
   suggestionsFor,
   wordAt,
 } from '../../../../../node/capabilities/page/explorer/completion.mjs'
-import { narrowed, toggled } from '../../../../../node/capabilities/page/explorer/edits.mjs'
+import {
+  editedAlike,
+  narrowed,
+  toggled,
+} from '../../../../../node/capabilities/page/explorer/edits.mjs'
 import { plainQuery } from '../../../../../node/capabilities/page/explorer/second-try.mjs'
 import fc from '../../../../properties.ts'
 
@@ -102,4 +106,14 @@ test.each([
   ['at 2019-03-04T09:05:07.120Z', '*:"at 2019-03-04T09:05:07.120Z"'],
 ])('of the local time in %j, the second try keeps what no zone changes', (text, q) => {
   expect(plainQuery(text)).toBe(q)
+})
+
+test.each([
+  ['a b', 'a', 'a level:error', 'a b level:error'],
+  ['a OR b', '', 'level:error', '(a OR b) level:error'],
+  ['level:error b', 'level:error', '-level:error', 'b -level:error'],
+  ['level:error', '', 'level:error', 'level:error'],
+  ['say "hel', '', 'level:error', 'say "hel level:error'],
+])('the typed text %j stays when a click turns %j into %j', (typed, before, after, q) => {
+  expect(editedAlike(typed, before, after)).toBe(q)
 })

@@ -15,7 +15,7 @@ describe('judge', () => {
     expect(judge({ overview: overview(), ...now })).toMatchObject({
       tone: 'good',
       headline: 'n1 is the leader in term 3.',
-      detail: '1,204 events stored, the same on all 3 nodes: the digests are equal.',
+      detail: '1,204 events accepted so far, the same on all 3 nodes: the digests are equal.',
     })
   })
 
@@ -25,7 +25,7 @@ describe('judge', () => {
     const { tone, detail } = judge({ overview: overview({ nodes }), ...now })
 
     expect(tone).toBe('good')
-    expect(detail).toBe('1,204 events stored; not yet compared with n3.')
+    expect(detail).toBe('1,204 events accepted so far; not yet compared with n3.')
   })
 
   test('no leader and no majority: how long, whom it hears, and since when not', () => {
@@ -129,7 +129,7 @@ describe('judge', () => {
     expect(judge({ overview: overview({ nodes }), ...now })).toMatchObject({
       tone: 'warn',
       headline: 'n1 is the leader in term 3; n1 sends no reports.',
-      detail: '1,204 events stored; not yet compared with n1.',
+      detail: '1,204 events accepted so far; not yet compared with n1.',
     })
   })
 
@@ -238,4 +238,14 @@ describe('with learners', () => {
     )
     expect(waitingText(overview())).toBe('')
   })
+})
+
+test('a node that refuses the page is not called silent', () => {
+  const late = { elapsedMs: 9_000, askingMs: 9_000, paused: false, isRefused: true }
+
+  expect(judge({ overview: overview(), ...late })).toMatchObject({
+    headline: 'n2 refuses the requests of this page.',
+    detail: 'The data below are from 9 s ago.',
+  })
+  expect(judge({ overview: null, ...late }).headline).toMatch(/^This node refuses/)
 })
