@@ -471,7 +471,8 @@ export class Sekali {
 
   /**
    * Stops all workers, and releases all locks and copies. Accepts no new calls, ends follow() loops
-   * and waits for locks, and waits for the other calls. Then it closes the connections and the outbox.
+   * and waits for locks, and waits for the other calls. The outbox gets eight seconds for the part
+   * that is on its way, and warns if events stay in it. Then the connections are closed.
    *
    * @example
    * ```ts

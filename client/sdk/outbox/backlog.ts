@@ -39,6 +39,10 @@ export class Backlog implements Resends {
   /** It shrinks after a refusal, so that many wrong events do not each cost a large request. */
   #eventsMax: number
   readonly #partEventsMax: number
+  /** `stuck`: it has stopped for good, or waits until somebody corrects a setting. */
+  #state: 'idle' | 'sending' | 'stuck' = 'idle'
+  #storedCount = 0
+  #finished: PromiseWithResolvers<void> | null = null
 
   constructor(sender: Sender, source: Source, partEventsMax = PART_EVENTS_MAX) {
     this.#eventsMax = partEventsMax
@@ -53,7 +57,20 @@ export class Backlog implements Resends {
     this.#sender.wake()
   }
 
+  /**
+   * Stops after the next part that stores events, or when it has none to send. A refused part does not
+   * count, or a wrong event would stop each short run at the same place.
+   */
+  finish(): Promise<void> {
+    this.#finished ??= Promise.withResolvers()
+    const isEmpty = this.#state === 'idle' && this.from === Number.POSITIVE_INFINITY
+    if (isEmpty || this.#state === 'stuck') this.#finished.resolve()
+    return this.#finished.promise
+  }
+
   async sendNext(below: () => number): Promise<boolean> {
+    const storedBefore = this.#storedCount
+    this.#state = 'sending'
     try {
       const events = await this.#read(below)
       // Without an order, a large part is sent as two requests at once.
@@ -63,11 +80,21 @@ export class Backlog implements Resends {
         (half) => half.length > 0,
       )
       await Promise.all(halves.map((half) => this.#send(half, this.#source.span)))
-      return true
+      const mayStop = this.#storedCount > storedBefore || this.from === Number.POSITIVE_INFINITY
+      if (this.#finished === null || !mayStop) {
+        this.#state = 'idle'
+        return true
+      }
     } catch (error) {
       this.#source.fail(error)
-      return false
     }
+    this.#stick()
+    return false
+  }
+
+  #stick(): void {
+    this.#state = 'stuck'
+    this.#finished?.resolve()
   }
 
   async #read(below: () => number): Promise<readonly KeptEvent[]> {
@@ -85,6 +112,7 @@ export class Backlog implements Resends {
   async #send(events: readonly KeptEvent[], span: Span): Promise<void> {
     const { results, failure } = await this.#sender.resend(events, span)
     this.#source.remove(events.slice(0, results.length))
+    this.#storedCount += results.length
     if (this.#warned.size > 0) for (const { topic } of results) this.#warned.delete(topic)
     if (failure === null) {
       this.#eventsMax = Math.min(this.#partEventsMax, 2 * this.#eventsMax)
@@ -123,6 +151,7 @@ export class Backlog implements Resends {
     }
     this.#waitingTopics.set(topic, ended.then(resume))
     if (this.#sender.isOrdered || this.#waitingTopics.size >= WAITING_TOPICS_MAX) {
+      this.#stick()
       await Promise.race(this.#waitingTopics.values())
     }
   }

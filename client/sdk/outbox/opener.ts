@@ -48,15 +48,20 @@ export class Opener {
     return promise
   }
 
+  /** Resolves when the last attempt has ended. The file stays open. */
+  async stop(): Promise<void> {
+    this.#isClosed = true
+    this.#cancelIdle?.()
+    await this.#attempt
+  }
+
   close(): Promise<void> {
     this.#closed ??= this.#close()
     return this.#closed
   }
 
   async #close(): Promise<void> {
-    this.#isClosed = true
-    this.#cancelIdle?.()
-    await this.#attempt
+    await this.stop()
     await this.file?.close().catch((error) => {
       this.#warn(`may have lost the events in its outbox ${this.#name}: ${error.message}`)
     })

@@ -16,6 +16,8 @@ import { Opener } from './opener.ts'
 /** While `onRefused` is busy with so many events, further ones go to the file of refused events. */
 const REPORTS_MAX = 1_000
 const MAP_PAUSE_MS = 100
+/** For the part that is on its way. Docker kills a process ten seconds after SIGTERM. */
+const CLOSE_WAIT_MS = 8_000
 
 export class Outbox implements Keeper {
   readonly #options: KeeperOptions
@@ -31,6 +33,7 @@ export class Outbox implements Keeper {
   /** For flush(). It settles when no orphan is left, or when none is sent any more. */
   #drained: PromiseWithResolvers<void> | null = null
   #failure: { readonly error: unknown } | null = null
+  #closed: Promise<void> | null = null
 
   constructor(options: KeeperOptions) {
     const { connection, routes } = options
@@ -129,8 +132,24 @@ export class Outbox implements Keeper {
   }
 
   /** The next start sends what is left. */
-  async close(): Promise<void> {
+  close(): Promise<void> {
+    this.#closed ??= this.#close()
+    return this.#closed
+  }
+
+  /** If it cut off the part that is on its way, each short run would send the same one again. */
+  async #close(): Promise<void> {
+    await this.#opener.stop()
+    const finished = Promise.all(this.#backlogs.map((backlog) => backlog.finish()))
+    const reported = finished.then(() => Promise.all(this.#reports.values()))
+    await this.#span.wait(reported, CLOSE_WAIT_MS).catch(() => {})
     this.#closing.abort()
+    // A part may need several requests, and what the first ones have stored must leave the file.
+    await finished
+    const { size } = this.#orphans
+    const { connection, file } = this.#options
+    const left = size === 1 ? '1 event' : `${size} events`
+    if (size > 0) connection.warn(`leaves ${left} in its outbox ${file} until the next start`)
     this.#drained?.resolve()
     await this.#opener.close()
   }

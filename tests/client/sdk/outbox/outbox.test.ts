@@ -25,7 +25,7 @@ beforeEach(async () => {
 function start(world: World, options: Partial<SekaliOptions> = {}): Sekali {
   const onWarning = (text) => warnings.push(text)
   const sekali = world.client({ nodes: A, outbox, onWarning, ...options }, () => 0.5)
-  onTestFinished(() => sekali.close().catch(() => {}))
+  onTestFinished(() => passTime(world, sekali.close()).catch(() => {}))
   return sekali
 }
 
@@ -72,9 +72,9 @@ const refusing = (code, isRefused) => (request, world) => {
 async function leave(list): Promise<void> {
   const world = new World()
   world.script(A, 'refusesConnection')
-  const sekali = start(world)
+  const sekali = start(world, { onWarning: () => {} })
   await passTime(world, sekali.publish(list, { deadlineMs: 1 })).catch(() => {})
-  await sekali.close()
+  await passTime(world, sekali.close())
 }
 
 const idsIn = (world) => [...world.stored.keys()].map((key) => key.split(' ')[1])
@@ -159,10 +159,7 @@ describe('the next start', () => {
     const published = sekali.publish(events(count)).catch(() => {})
     await until(() => world.asked.length > 0)
     const left = await readFile(outbox)
-    const closed = sekali.close()
-    world.clock.advance(30_000)
-    await published
-    await closed
+    await passTime(world, Promise.all([sekali.close(), published]))
     await writeFile(outbox, left)
     world.asked.length = 0
   }
@@ -232,7 +229,7 @@ describe('the next start', () => {
     world.script(A, 'hangs')
     const first = start(world)
     await until(() => world.asked.length === 1)
-    await first.close()
+    await passTime(world, first.close())
 
     world.script(A, 'answers')
     const second = start(world)
@@ -460,6 +457,81 @@ describe('a wrong event for which no call waits', () => {
 })
 
 describe('close()', () => {
+  /** A program that closes at once, and sends four events in a part. Its time stands still. */
+  async function shortRun(world: World, options = {}): Promise<void> {
+    const onWarning = (text) => warnings.push(text)
+    const ports = { outbox: { partEventsMax: 4 } }
+    await world.client({ nodes: A, outbox, onWarning, ...options }, () => 0.5, ports).close()
+  }
+
+  test.each([false, true])('lets one part finish in each run; inOrder: %s', async (inOrder) => {
+    await leave(events(9))
+    const world = new World()
+    const kept: number[] = []
+
+    for (let run = 0; run < 3; run += 1) {
+      await shortRun(world, { inOrder })
+      kept.push(await countKept())
+    }
+
+    expect(kept).toEqual([5, 1, 0])
+    expect(world.published.flat()).toEqual(events(9))
+    expect(warnings).toEqual([
+      `the client leaves 5 events in its outbox ${outbox} until the next start`,
+      `the client leaves 1 event in its outbox ${outbox} until the next start`,
+    ])
+    expect(world.timers).toBe(0)
+  })
+
+  test.each([0, 1, 3])('gets past a wrong event at place %i, and reports it once', async (at) => {
+    await leave(events(4))
+    const world = new World()
+    world.script(
+      A,
+      refusing('invalid_event', ({ event_id }) => event_id === `o-${at}`),
+    )
+
+    for (let kept = 4; kept > 0; kept = await countKept()) {
+      await shortRun(world)
+      expect(await countKept()).toBeLessThan(kept)
+    }
+
+    expect(world.stored.size).toBe(3)
+    expect(JSON.parse(await readFile(`${outbox}.refused`, 'utf8'))).toEqual(eventNumber(at))
+  })
+
+  test('waits eight seconds for a node that hangs, and removes what is stored by then', async () => {
+    await leave(events(2))
+    const world = new World()
+    world.script(A, { code: 'batch_too_large' }, 'answers', 'hangs')
+    const sekali = start(world)
+    await until(() => world.asked.length === 3)
+    const startMs = world.nowMs
+
+    const closed = sekali.close()
+    await world.turns()
+    await world.pass(7_750)
+    expect(warnings.join()).not.toContain('leaves')
+    await world.pass(250)
+    await closed
+
+    expect(world.nowMs - startMs).toBe(8_000)
+    expect(await countKept()).toBe(1)
+    expect(warnings.at(-1)).toContain('leaves 1 event in its outbox')
+  })
+
+  test.each([false, true])('does not wait for a missing right; inOrder: %s', async (inOrder) => {
+    await leave(events(1))
+    const world = new World()
+    world.script(A, { code: 'forbidden', index: 0 })
+    const sekali = start(world, { inOrder })
+    await passTimeUntil(world, () => warnings.join().includes('keeps events of orders'))
+
+    await sekali.close()
+
+    expect(warnings.at(-1)).toContain('leaves 1 event in its outbox')
+  })
+
   test('may be called again, and then warns of no loss', async () => {
     const sekali = start(new World())
     await sekali.publish(eventNumber(0))
@@ -482,7 +554,7 @@ describe('close()', () => {
 
     void sekali.close()
 
-    await expect(waiting).rejects.toThrow('this client is closed')
+    await expect(passTime(world, waiting)).rejects.toThrow('this client is closed')
     // The error may end the process, so close() must have restored the file by now.
     expect(existsSync(outbox)).toBe(true)
     expect(await countKept()).toBe(1)
@@ -514,7 +586,7 @@ describe('close()', () => {
     await expect(sekali.publish(eventNumber(1))).rejects.toMatchObject({ code: 'outbox_failed' })
     await rm(`${outbox}.next`, { recursive: true })
 
-    await sekali.close()
+    await passTime(world, sekali.close())
 
     expect(await countKept()).toBe(1)
   })
@@ -532,11 +604,7 @@ describe('close()', () => {
   })
 
   test('leaves an event for the next start if onRefused takes it too late', async () => {
-    const world = new World()
-    world.script(A, 'refusesConnection')
-    const first = start(world)
-    await passTime(world, first.publish(eventNumber(0), { deadlineMs: 1 })).catch(() => {})
-    await first.close()
+    await leave(events(1))
     const refusing = new World()
     refusing.script(A, () => problem({ code: 'invalid_event', index: 0 }))
     const taken = Promise.withResolvers<void>()
@@ -544,7 +612,7 @@ describe('close()', () => {
     const sekali = start(refusing, { onRefused })
     await passTimeUntil(refusing, () => onRefused.mock.calls.length === 1)
 
-    await sekali.close()
+    await passTime(refusing, sekali.close())
     taken.resolve()
     await nextTurn()
 
@@ -604,7 +672,7 @@ describe('while another process has the outbox', () => {
     const next = other.client({ nodes: A, outbox, onWarning: () => {} }, undefined, ports)
     await until(() => other.timers === 1)
 
-    await old.close()
+    await passTime(world, old.close())
     await passTimeUntil(other, () => other.stored.size === 1)
     await next.close()
   })
