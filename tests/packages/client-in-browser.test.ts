@@ -26,7 +26,7 @@ test('bundled for a page, it publishes to its own origin and follows', async () 
     'page.js',
     `import { Sekali } from 'sekali-client'
     const sekali = new Sekali({ nodes: location.origin })
-    const event = { topic: 'clicks', event_id: 'c-1', payload: { at: location.pathname } }
+    const event = { topic: 'clicks', event_id: 'c-1', payload: { at: location.pathname, id: 9007199254740993n } }
     globalThis.told = (async () => {
       const told = [(await sekali.publish(event)).outcome, (await sekali.publish(event)).outcome]
       for await (const { payload, position } of sekali.follow({ topic: 'clicks', after: 0 })) {
@@ -34,6 +34,7 @@ test('bundled for a page, it publishes to its own origin and follows', async () 
         if (position === 1) await sekali.publish({ topic: 'clicks', payload: { at: 'later' } })
         else break
       }
+      told.push(String((await sekali.get('clicks', 'c-1')).payload.id))
       const kept = await new Sekali({ nodes: location.origin, outbox: 'file' }).publish(event).catch(({ code }) => code)
       return [...told, kept]
     })()`,
@@ -52,6 +53,13 @@ test('bundled for a page, it publishes to its own origin and follows', async () 
   await page.goto(`${cluster.urls[0]}/shop.html`)
 
   const told = await page.evaluate('globalThis.told')
-  expect(told).toEqual(['accepted', 'duplicate', '/shop.html', 'later', 'outbox_failed'])
+  expect(told).toEqual([
+    'accepted',
+    'duplicate',
+    '/shop.html',
+    'later',
+    '9007199254740993',
+    'outbox_failed',
+  ])
   expect(complaints).toEqual([])
 })

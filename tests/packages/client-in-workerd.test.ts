@@ -41,9 +41,9 @@ const WORKER = `
     },
     async everything(sekali, name, id) {
       await meet(name, ${OVERLAP})
-      const event = { topic: name, event_id: id, payload: { id } }
+      const event = { topic: name, event_id: id, payload: { id: 2n ** 63n + BigInt(id) } }
       const { outcome, position } = await sekali.publish(event)
-      const told = [outcome, (await sekali.get(name, id)).payload.id === id]
+      const told = [outcome, (await sekali.get(name, id)).payload.id === event.payload.id]
       told.push((await sekali.seen([event]))[0].position === position)
       told.push((await Array.fromAsync(sekali.events({ topic: name }))).some(({ event_id }) => event_id === id))
       for await (const { event_id } of sekali.follow({ topic: name, after: 0 })) if (event_id === id) break

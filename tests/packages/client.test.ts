@@ -20,11 +20,11 @@ afterAll(() => project.remove())
 const USE = `
   const sekali = new Sekali({ nodes: process.env.SEKALI_NODES })
   const topic = process.env.TOPIC
-  const event = { topic, event_id: 'o-1', payload: { total: 42 } }
+  const event = { topic, event_id: 'o-1', payload: { total: 42, id: 9007199254740993n } }
   const outcomes = (await Promise.all([event, { topic }].map((one) => sekali.publish(one)))).map(({ outcome }) => outcome)
   outcomes.push((await sekali.publish(event)).outcome)
   for await (const { payload } of sekali.follow({ topic, after: 0 })) {
-    console.log(...outcomes, payload.total)
+    console.log(...outcomes, payload.id === event.payload.id ? payload.total : payload.id)
     break
   }
   const lock = await sekali.lock(topic)

@@ -11,7 +11,7 @@ export function refuseDroppedData(payload: unknown, index: number): void {
   }
   // A replacer sees each value as JSON does: after its toJSON().
   JSON.stringify(payload, function (key, value) {
-    if (typeof value !== 'object' || value === null) return value
+    if (typeof value !== 'object' || value === null) return null
     parents.set(value, [this, key])
     const remedy = remedyFor(value)
     if (remedy === null) return value

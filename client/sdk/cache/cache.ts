@@ -9,6 +9,7 @@ import {
   cacheSetAnswerSchema,
 } from '../../contract/api/cache.ts'
 import { SekaliError } from '../../errors.ts'
+import { mayBeRounded, parseJson, stringifyJson } from '../base/big-integers.ts'
 import { callback, checked, flag, lock, type Rules, whole } from '../base/options.ts'
 import { CALL_OPTIONS, type CallOptions, type Connection } from '../call/connection.ts'
 import type { Span } from '../call/span.ts'
@@ -79,6 +80,14 @@ const LEASE_WAIT_MS_MAX = 1_000
 /** If the program has more copies than this, it deletes all of them. */
 const COPIES_MAX = 10_000
 
+/** A value need not be an object, so it is not given to the program's `parsePayload`. */
+const EXACT_VALUE = {
+  inAnswer<Answer>(answer: Answer, text: string): Answer {
+    if (!mayBeRounded((answer as Cached<unknown>).value)) return answer
+    return { ...answer, value: (parseJson(text) as Cached<unknown>).value }
+  },
+}
+
 export class Cache {
   readonly #connection: Connection
   readonly #makeId: () => string
@@ -141,13 +150,15 @@ export class Cache {
     span: Span,
   ): Promise<Cached<Value>> {
     const { ttlMs, ifVersion, ifHeld } = options
-    const stored = frozen(JSON.parse(JSON.stringify(value) ?? 'null')) as Value
+    const json = stringifyJson(value) ?? 'null'
+    const plain: unknown = JSON.parse(json)
+    const stored = frozen(mayBeRounded(plain) ? parseJson(json) : plain) as Value
     const body = { key, value, ttl_ms: ttlMs, if_version: ifVersion, attempt_id: this.#makeId() }
     const query = { if_held: ifHeld?.token }
     const written = await this.#about(key, true, span, async (client_id, tries) => {
       // Without a client id, the node gets the copy, so the write goes where the reads go.
       const needsLeader = client_id !== undefined
-      const asked = { body: { ...body, client_id }, query, span, tries, needsLeader }
+      const asked = { body: stringifyJson({ ...body, client_id }), query, span, tries, needsLeader }
       const answer = await this.#connection.ask('POST /cache/set', cacheSetAnswerSchema, asked)
       return { ...answer, value: stored, expiresInMs: ttlMs ?? null }
     })
@@ -156,7 +167,7 @@ export class Cache {
 
   #read(key: string, span: Span): Promise<Cached<unknown> | null> {
     return this.#about(key, false, span, async (client_id) => {
-      const asked = { query: { key, client_id }, span }
+      const asked = { query: { key, client_id }, span, payloads: EXACT_VALUE }
       const answer = await this.#connection.ask('GET /cache/get', cacheGetAnswerSchema, asked)
       if (answer.status === 'miss') return null
       return { ...answer, value: frozen(answer.value), expiresInMs: answer.expires_in_ms }

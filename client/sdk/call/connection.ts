@@ -109,7 +109,7 @@ export interface RequestOptions
   /** The topic or pattern that the request concerns. If the nodes have only a part, nothing is sent. */
   readonly scope?: string | undefined
   /** Reads the payloads of the response, in place of the client's parser. */
-  readonly payloads?: PayloadJson | undefined
+  readonly payloads?: Pick<PayloadJson, 'inAnswer'> | undefined
 }
 
 export interface Schema<Value> {

@@ -11,6 +11,19 @@ export function parseExactly(json: string): unknown {
   return LONG_NUMBER.test(json) ? JSON.parse(json, exactNumber) : JSON.parse(json)
 }
 
+/** For what people and programs read: 9007199254740993 stays an integer, not 9007199254740993e0. */
+export function parseAsWritten(json: string): unknown {
+  return LONG_NUMBER.test(json) ? JSON.parse(json, writtenNumber) : JSON.parse(json)
+}
+
+function writtenNumber(
+  key: string,
+  value: unknown,
+  context: { readonly source?: string },
+): unknown {
+  return exactNumber(key, value, context) === value ? value : JSON.rawJSON(context.source!)
+}
+
 function exactNumber(_: string, value: unknown, { source }: { readonly source?: string }): unknown {
   if (typeof value !== 'number' || source === undefined) return value
   const digits = digitsOf(source)

@@ -2,6 +2,7 @@
 // events are probably the same person's. They are not erased unasked, but the command must not hide them.
 
 import type { Query } from '../../../client/contract/query/query.mjs'
+import { reviveBigInteger } from '../../../client/sdk/base/big-integers.ts'
 
 /** The last step of a field's path, and the value that a match must have there. */
 export type FieldValue = readonly [key: string, value: string]
@@ -24,7 +25,8 @@ function requiredBy(query: Query): FieldValue[] {
 /** True if the payload has each value under its key, at any depth, in any case, alone or in a list. */
 export function nearlyHas(payloadJson: string, wanted: readonly FieldValue[]): boolean {
   const missing = new Set(wanted)
-  JSON.parse(payloadJson, (key, found: unknown) => {
+  JSON.parse(payloadJson, (key, value: unknown, context?: { source?: string }) => {
+    const found = reviveBigInteger(key, value, context)
     const texts = [found]
       .flat(Infinity)
       .map((one) => (typeof one === 'object' ? null : folded(one)))

@@ -3,7 +3,7 @@
 import type { StoredEvent } from '../../../client/contract/api/event.ts'
 import { jsonWithoutColours } from '../../../client/contract/logs/colours.mjs'
 import { hostOf, levelOf, messageOf } from '../../../client/contract/logs/log-record.mjs'
-import { parseExactly } from '../common/exact-json.ts'
+import { parseAsWritten } from '../common/exact-json.ts'
 import type { PayloadText } from '../common/payload-text.ts'
 
 /** What `publish --lines` adds to the fields that a line has itself. */
@@ -41,7 +41,7 @@ function unfolded(quoted: string): string {
 /** A line of a log file reads as it did there, and a log record by its parts. Any other payload stays JSON. */
 function columnsOf(json: string, source: string | undefined): (string | undefined)[] {
   if (!/^\{"(?:line|line_base64|body)":"/.test(json)) return [source, json]
-  const payload = parseExactly(json) as Record<string, unknown>
+  const payload = parseAsWritten(json) as Record<string, unknown>
   const { line, line_base64: base64, body, attributes, resource } = payload
   if (typeof body === 'string' && attributes !== undefined && resource !== undefined) {
     const fields = fieldsText(payload.fields ?? attributes)

@@ -9,7 +9,7 @@ import {
   readContent,
 } from '../../../client/contract/logs/log-line.ts'
 import { hostOf, statedLevelOf } from '../../../client/contract/logs/log-record.mjs'
-import { parseExactly } from '../../commands/common/exact-json.ts'
+import { parseAsWritten } from '../../commands/common/exact-json.ts'
 import { PayloadText } from '../../commands/common/payload-text.ts'
 import type { Line } from './line.ts'
 
@@ -71,7 +71,7 @@ function fieldsOf(read: LogLine): { readonly fields: Payload; readonly json: str
   try {
     const layers = layersOf({ ...read, wrapper: null }).reverse()
     const all = Object.fromEntries(
-      layers.flatMap((layer) => Object.entries(parseExactly(layer) as Payload)),
+      layers.flatMap((layer) => Object.entries(parseAsWritten(layer) as Payload)),
     )
     // Many loggers have a field `line`, for the place in their source. It gets the suffix that Loki gives.
     const { line: line_extracted, line_base64: _, ...others } = all

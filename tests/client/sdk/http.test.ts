@@ -295,6 +295,17 @@ test('a payload keeps every digit and key, whichever way it is read', async () =
   }
 })
 
+test('a follower gets a large integer as a bigint', async () => {
+  const sekali = clientOf(await listenNodes(1))
+  const payload = { id: 9007199254740993n, total: 1.5 }
+  await sekali.publish({ topic: 'ids', payload })
+
+  for await (const event of sekali.follow({ after: 0 })) {
+    expect(event.payload).toEqual(payload)
+    break
+  }
+})
+
 test('a program whose own parsePayload fails gets its error', async () => {
   const parsePayload = () => {
     throw new Error('not mine')

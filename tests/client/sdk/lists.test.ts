@@ -145,7 +145,10 @@ describe('an event that cannot be taken', () => {
   test('what JSON cannot hold is a mistake of the program', async () => {
     const world = new World()
 
-    const error = await world.failure(world.client().publish({ topic: 'a', payload: { big: 1n } }))
+    const payload = { big: 1n, parts: [] as object[] }
+    payload.parts.push(payload)
+
+    const error = await world.failure(world.client().publish({ topic: 'a', payload }))
 
     expect(error).toBeInstanceOf(TypeError)
   })

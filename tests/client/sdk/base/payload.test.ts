@@ -61,6 +61,59 @@ test('a number that the program published as raw JSON is in the error as it was'
   expect(events[0]!.payload!.n).toBe(2)
 })
 
+describe('by default', () => {
+  const read = (json: string) => {
+    const text = `{"events":[{"payload":{"payload":{}}},{"payload":${json}}]}`
+    return new PayloadJson().inAnswer(JSON.parse(text), text).events[1].payload
+  }
+
+  test.each([
+    ['9007199254740991', 9007199254740991],
+    ['-9007199254740991', -9007199254740991],
+    ['9007199254740992', 9007199254740992n],
+    ['-9007199254740993', -9007199254740993n],
+    [`1${'0'.repeat(400)}`, 10n ** 400n],
+    ['9007199254740993.0', 9007199254740992],
+    ['1e21', 1e21],
+    ['"9007199254740993"', '9007199254740993'],
+    ['[null,{"a":[1.5,18446744073709551615]}]', [null, { a: [1.5, 2n ** 64n - 1n] }]],
+  ])('%s is read', (json, n) => {
+    expect(read(`{"n": ${json}}`)).toStrictEqual({ n })
+  })
+
+  test('a bigint under the key __proto__ stays a field', () => {
+    const payload = read('{"__proto__":{"n":9007199254740993}}')
+
+    expect(Object.entries(payload)).toEqual([['__proto__', { n: 9007199254740993n }]])
+  })
+
+  test('a payload without large integers is not parsed again', () => {
+    const text = '{"events":[{"payload":{"n":"9007199254740993"}},{"payload":{"n":1e21}}]}'
+    const answer = JSON.parse(text)
+
+    expect(new PayloadJson().inAnswer(answer, text).events[0]).toBe(answer.events[0])
+  })
+
+  test('a bigint is written with its digits, and is a bigint again in an error', () => {
+    const event = { topic: 't', event_id: '1', payload: { id: -(2n ** 63n), none: {} } }
+
+    const { json } = encodeEvent(event, 0, String)
+
+    expect(json).toContain('{"id":-9223372036854775808,"none":{}}')
+    expect(new PayloadJson().parseEvent(json)).toEqual(event)
+  })
+
+  test('a bigint does not hide a value whose content JSON would drop', () => {
+    const event = { topic: 't', payload: { id: 1n, tags: new Set('a') } }
+
+    expect(() => encodeEvent(event, 0, () => '1')).toThrow('payload.tags is of the type Set')
+  })
+
+  test('a count that is named `events` is no list of events', () => {
+    expect(new PayloadJson().inAnswer({ events: 3 }, '{"events":3}')).toEqual({ events: 3 })
+  })
+})
+
 test('half an object has no end', () => {
   expect(() => endOfObject('{"a":[1', 0)).toThrow(SyntaxError)
   expect(() => endOfObject('{"a":"}', 0)).toThrow(SyntaxError)

@@ -22,3 +22,10 @@ test.for([
 ] as const)('%j nearly has the address: %s', ([payload, isNear]) => {
   expect(nearlyHas(JSON.stringify(payload), [['mail', 'ana@x']])).toBe(isNear)
 })
+
+test('a 64-bit id is compared with all its digits', () => {
+  const json = '{"id":[820982911946154509]}'
+
+  expect(nearlyHas(json, [['id', '820982911946154509']])).toBe(true)
+  expect(nearlyHas(json, [['id', '820982911946154500']])).toBe(false)
+})

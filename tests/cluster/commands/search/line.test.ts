@@ -16,3 +16,12 @@ test.each([
 
   expect(unfoldedLinesOf(event as never)).toEqual(lines)
 })
+
+test('the fields of a log record keep their digits', () => {
+  const fields = '{"id":12345678901234567890,"share":0.12345678901234567891}'
+  const json = `{"body":"paid","attributes":${fields},"resource":{}}`
+
+  const lines = unfoldedLinesOf({ timestamp: 'T', topic: 'logs', payload: { json } } as never)
+
+  expect(lines).toEqual([`T  logs  paid  ${fields}`])
+})

@@ -76,6 +76,7 @@ describe('a record', () => {
     for (const query of ['where=level:error', 'where=http.status:502', 'contains=André'])
       expect(await lines(query)).toEqual([written[0]])
     expect(await lines('where=id:9007199254740993&where=line_extracted:42')).toEqual([written[1]])
+    expect((await node.request('/events')).text).toContain('"id":9007199254740993,')
     expect(await lines('where=msg:cart+slow&until=2026-03-04T10:00:00.001Z')).toEqual([written[2]])
     expect(node.machine.stats().unique).toBe(4)
   })

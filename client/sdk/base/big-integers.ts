@@ -1,0 +1,48 @@
+// JSON in which an integer beyond Number.MAX_SAFE_INTEGER is a bigint.
+//
+// A reviver or a replacer takes many times as long as plain JSON, so only values that need one get it.
+
+/** 1e21 and 1.0 are not: whoever has written them meant a floating-point number. */
+const INTEGER = /^-?\d+$/
+
+export function parseJson(json: string): unknown {
+  return JSON.parse(json, reviveBigInteger)
+}
+
+export function reviveBigInteger(
+  _key: string,
+  value: unknown,
+  context?: { readonly source?: string },
+): unknown {
+  const source = context?.source ?? ''
+  return isUnsafe(value) && INTEGER.test(source) ? BigInt(source) : value
+}
+
+/**
+ * False if plain JSON.parse, which has made `parsed`, cannot have rounded an integer. A search of the
+ * text would have to read every string, and tell the digits in it from numbers.
+ */
+export function mayBeRounded(parsed: unknown): boolean {
+  if (typeof parsed !== 'object') return isUnsafe(parsed)
+  if (Array.isArray(parsed)) {
+    for (const item of parsed) if (mayBeRounded(item)) return true
+    return false
+  }
+  for (const key in parsed) if (mayBeRounded(parsed[key as keyof typeof parsed])) return true
+  return false
+}
+
+export function stringifyJson(value: unknown): string {
+  try {
+    return JSON.stringify(value)
+  } catch {
+    // If the cause was not a bigint, but for example a cycle, the error comes again.
+    return JSON.stringify(value, (_, part) =>
+      typeof part === 'bigint' ? JSON.rawJSON(String(part)) : part,
+    )
+  }
+}
+
+function isUnsafe(value: unknown): boolean {
+  return typeof value === 'number' && Math.abs(value) > Number.MAX_SAFE_INTEGER
+}
