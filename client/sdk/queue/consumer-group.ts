@@ -25,7 +25,7 @@ import { CALL_OPTIONS, type CallOptions, type Connection } from '../call/connect
 import type { Span } from '../call/span.ts'
 import { Tries } from '../call/tries.ts'
 import { type GroupNames, type GroupSetup, readGroup, setUpGroup } from '../work/set-up.ts'
-import { type AtHomes, type Home, inEach, inShard, isMissingGroup } from './homes.ts'
+import { type AtHomes, changeInEach, type Home, inEach, inShard, isMissingGroup } from './homes.ts'
 import {
   DISCARD_OPTIONS,
   type DiscardOptions,
@@ -71,7 +71,9 @@ export class ConsumerGroup {
     await this.#atHomes(this.#names.topic, span, (homes) => {
       if (homes.length > 1 && typeof options.start === 'number' && options.start > 0)
         throw new RangeError('start is a position of one shard, so use sekali.shards[number].queue')
-      return inEach(homes, ({ connection }) => setUpGroup(connection, this.#names, settings, span))
+      return changeInEach(homes, ({ connection }) =>
+        setUpGroup(connection, this.#names, settings, span),
+      )
     })
   }
 
@@ -114,7 +116,7 @@ export class ConsumerGroup {
         const detail = `removing the group ${group} of ${topic} drops ${droppedBy(infos)}; to remove it all the same, give force: true`
         throw new SekaliError('invalid_request', detail, { field: 'force' })
       }
-      await inEach(
+      await changeInEach(
         homes.filter((home) => infos.some(({ shard }) => shard === home.shard)),
         ({ connection }) =>
           connection.ask('DELETE /queue/groups', groupRemovedSchema, {
@@ -229,8 +231,11 @@ export class ConsumerGroup {
   }
 
   async #change(name: string, settings: GroupSetup, options: CallOptions): Promise<void> {
-    await this.#inEach(name, options, ({ connection }, span) =>
-      setUpGroup(connection, this.#names, { ...settings, createsGroup: false }, span),
+    const span = this.#connection.span(checked(name, options, CALL_OPTIONS))
+    await this.#atHomes(this.#names.topic, span, (homes) =>
+      changeInEach(homes, ({ connection }) =>
+        setUpGroup(connection, this.#names, { ...settings, createsGroup: false }, span),
+      ),
     )
   }
 

@@ -16,11 +16,14 @@ export type AtHomes = <Result>(
   call: (homes: readonly Home[]) => Promise<Result>,
 ) => Promise<Result>
 
+const IN_OTHERS = 'the call has succeeded in others'
+
 /** A group over a pattern may exist in only some shards. A shard that fails holds up no other. */
 export async function inEach<Result>(
   homes: readonly Home[],
   call: (home: Home) => Promise<Result>,
-  ofOthers = 'the call has succeeded in others',
+  ofOthers = IN_OTHERS,
+  noted = withNote,
 ): Promise<Result[]> {
   const settled = await Promise.allSettled(homes.map(call))
   const results = settled.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []))
@@ -28,10 +31,17 @@ export async function inEach<Result>(
     if (one.status === 'fulfilled' || isMissingGroup(one.reason)) continue
     const error = explained(one.reason)
     if (results.length === 0) throw error
-    throw withNote(error, `in shard ${homes[place]!.shard}; ${ofOthers}`)
+    throw noted(error, `in shard ${homes[place]!.shard}; ${ofOthers}`)
   }
   if (results.length === 0) throw (settled[0] as PromiseRejectedResult).reason
   return results
+}
+
+export function changeInEach<Result>(
+  homes: readonly Home[],
+  call: (home: Home) => Promise<Result>,
+): Promise<Result[]> {
+  return inEach(homes, call, IN_OTHERS, inPart)
 }
 
 export function inShard<Item>(item: Item, { shard }: Home): Item & InShard {
@@ -42,12 +52,18 @@ export function isMissingGroup(error: unknown): boolean {
   return error instanceof SekaliError && error.code === 'group_not_found'
 }
 
-export function withNote(cause: unknown, note: string): unknown {
+/** For a call that has had a part of its effect. Any other retryable error would say that it had none. */
+export function inPart(cause: unknown, note: string): unknown {
+  if (!(cause instanceof SekaliError && cause.retryable)) return withNote(cause, note)
+  return new SekaliError('outcome_unknown', `${cause.message} (${note})`, {}, { cause })
+}
+
+function withNote(cause: unknown, note: string): unknown {
   if (!(cause instanceof SekaliError)) return cause
   return new SekaliError(cause.code, `${cause.message} (${note})`, cause.facts, { cause })
 }
 
-function explained(error: unknown): unknown {
+export function explained(error: unknown): unknown {
   if (!(error instanceof SekaliError && error.code === 'outcome_unknown')) return error
   const detail = 'the call may or may not have taken effect; repeat it'
   return new SekaliError(error.code, detail, error.facts, { cause: error })

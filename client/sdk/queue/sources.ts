@@ -4,7 +4,7 @@ import { TAKE_MAX } from '../../contract/api/queue.ts'
 import { backlogOf, PASSES_OF_SOURCE, PENDING_STATES } from '../../contract/api/queue-sources.mjs'
 import type { MessageState, SourcesAnswer } from '../../contract/api/queue-states.ts'
 import { sendWithoutRefused } from '../../contract/api/refused-positions.mjs'
-import { withNote } from './homes.ts'
+import { inPart } from './homes.ts'
 import type { DiscardOptions, ListOptions, MessagesPage, Steered } from './queue-types.ts'
 import { refusedBy } from './steering.ts'
 
@@ -57,7 +57,7 @@ export async function discardSource(
       }
     }
   } catch (error) {
-    throw count === 0 ? error : withNote(error, `it has discarded ${count} messages before`)
+    throw count === 0 ? error : inPart(error, `it has discarded ${count} messages before`)
   }
   return maybeMore ? { count, maybeMore } : { count }
 }

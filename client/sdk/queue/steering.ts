@@ -8,7 +8,7 @@ import type { Schema } from '../call/connection.ts'
 import type { Span } from '../call/span.ts'
 import { Tries } from '../call/tries.ts'
 import type { GroupNames } from '../work/set-up.ts'
-import { type Home, inEach, withNote } from './homes.ts'
+import { changeInEach, type Home, inPart } from './homes.ts'
 import type { DiscardOptions, Steered, WhichMessages } from './queue-types.ts'
 
 export interface Steering {
@@ -52,7 +52,7 @@ export async function steer(
   let count = 0
   let maybeMore = false
   let stoppedEarly = false
-  await inEach(chosen(homes, which), async (home) => {
+  await changeInEach(chosen(homes, which), async (home) => {
     for (const [place, part] of (await partsOf(home, group, steering, which, span)).entries()) {
       const tries = new Tries()
       const request = { body: { ...group, ...fields, ...part }, span, tries }
@@ -65,7 +65,7 @@ export async function steer(
         if (changed.stoppedEarly) break
       } catch (error) {
         if (place > 0)
-          throw withNote(error, `it has succeeded for the first ${place * TAKE_MAX} positions`)
+          throw inPart(error, `it has succeeded for the first ${place * TAKE_MAX} positions`)
         // That is how /queue/redrive reports a missing group.
         const isMissing = error instanceof SekaliError && error.code === 'not_held'
         throw isMissing ? new SekaliError('group_not_found', error.message, error.facts) : error

@@ -11,6 +11,7 @@ import {
 } from '../../contract/api/retention.ts'
 import { checked, flag, type Rules } from '../base/options.ts'
 import { CALL_OPTIONS, type CallOptions, type Connection, type Query } from '../call/connection.ts'
+import { explained } from '../queue/homes.ts'
 import type {
   ChangedRule,
   ForgetPreview,
@@ -101,7 +102,10 @@ export class Retention {
     // The id of a CloudEvent has no topic, so the event can be in any shard.
     const hasCloudEvents = what.ids?.some((id) => 'source' in id) ?? false
     const scope = hasCloudEvents ? '**' : what.topic
-    return this.#connection.ask('POST /forget', forgetAnswerSchema, { body: what, span, scope })
+    const wanted = { body: what, span, scope, writes: true }
+    return this.#connection.ask('POST /forget', forgetAnswerSchema, wanted).catch((error) => {
+      throw explained(error)
+    })
   }
 
   /**

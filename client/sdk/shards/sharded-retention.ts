@@ -8,6 +8,7 @@ import { SekaliError } from '../../errors.ts'
 import { checked } from '../base/options.ts'
 import { CALL_OPTIONS, type CallOptions } from '../call/connection.ts'
 import { isElsewhere } from '../call/failures.ts'
+import { inPart } from '../queue/homes.ts'
 import { type RetentionCalls, SET_RULES_OPTIONS } from '../retention/retention.ts'
 import type {
   ChangedRule,
@@ -55,7 +56,7 @@ async function setRulesInShards(
 ): Promise<StandingRule[]> {
   // rules() lists a rule once for each shard, and programs send that list back.
   const distinct = [...new Map(rules.map((rule) => [JSON.stringify(rule), rule])).values()]
-  const lists = await inEach(shards, options, async (retention, shard, map) => {
+  const lists = await changeInEach(shards, options, async (retention, shard, map) => {
     const own = distinct.filter(({ topic }) => isIn(map, shard, topic))
     return (await retention.setRules(own, options)).map((rule) => ({ ...rule, shard }))
   })
@@ -67,8 +68,8 @@ async function changeRuleInShards(
   change: RuleChange,
   options: SetRulesOptions,
 ): Promise<ChangedRule[]> {
-  const lists = await inEach(shards, options, async (retention, shard, map) => {
-    if (!isIn(map, shard, change.topic)) return []
+  const lists = await changeInEach(shards, options, async (retention, shard, map) => {
+    if (!isIn(map, shard, change.topic)) return null
     return (await retention.changeRule(change, options)).map((rule) => ({ ...rule, shard }))
   })
   return lists.flat()
@@ -90,8 +91,8 @@ async function forgetTopic(
   topic: string,
   options: CallOptions,
 ): Promise<Forgotten> {
-  const parts = await inEach(shards, options, async (retention, shard, map) => {
-    if (!isIn(map, shard, topic)) return []
+  const parts = await changeInEach(shards, options, async (retention, shard, map) => {
+    if (!isIn(map, shard, topic)) return null
     const { forgotten_to = 0 } = await retention.forget({ topic }, options)
     return [{ shard, forgotten_to }]
   })
@@ -105,13 +106,14 @@ async function forgetIds(
   options: CallOptions,
 ): Promise<Forgotten> {
   const results: Found[] = ids.map((id) => ({ ...id, position: null }))
-  await inEach(shards, options, async (retention, shard, map) => {
+  await changeInEach(shards, options, async (retention, shard, map) => {
     const own = [...ids.entries()].filter(([, id]) => 'source' in id || isIn(map, shard, id.topic))
-    if (own.length === 0) return
+    if (own.length === 0) return null
     const answer = await retention.forget({ ids: own.map(([, id]) => id) }, options)
     for (const [i, found] of answer.results!.entries()) {
       if (found.position !== null) results[own[i]![0]] = found
     }
+    return answer
   })
   return { results }
 }
@@ -144,6 +146,23 @@ async function progressOfShards(
 
 function isIn(map: Shards, shard: number, topic: string): boolean {
   return (map.of(topic) ?? shard) === shard
+}
+
+/** `call` returns null for a shard that it does not concern. */
+async function changeInEach<Result>(
+  shards: ShardList,
+  options: CallOptions & Pick<SetRulesOptions, 'dryRun'>,
+  call: (retention: RetentionCalls, shard: number, map: Shards) => Promise<Result | null>,
+): Promise<Result[]> {
+  let hasChanged = false
+  const results = await inEach(shards, options, async (...where) => {
+    const result = await call(...where)
+    hasChanged ||= result !== null && !options.dryRun
+    return result
+  }).catch((error) => {
+    throw hasChanged ? inPart(error, 'the call has succeeded in other shards') : error
+  })
+  return results.filter((result) => result !== null)
 }
 
 /** Waits for all shards, also if one fails. The error names that shard. */

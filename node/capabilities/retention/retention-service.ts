@@ -5,6 +5,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { FORGET_IDS_MAX } from '../../../client/contract/api/retention.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import type { Guard } from '../../front/http/env.ts'
+import { inPart } from '../../front/http/in-part.ts'
 import { RecordsService, type ServiceNode } from '../../front/http/records-service.ts'
 import { waitForEarlierWrites } from '../../front/http/wait.ts'
 import type { ErasedEvent } from '../../machine/erasures/erasure.ts'
@@ -119,7 +120,9 @@ export class RetentionService extends RecordsService<RetentionOp, RetentionMachi
     if (events.length === 0 && ascending.length > 0) await this.hurryRules(guard, ascending[0])
     for (const [place, part] of [...erasuresOf(events)].entries()) {
       await this.ask({ type: 'erase', erasure: { events: part } }, guard).catch((error) => {
-        throw place === 0 ? error : erasedInPart(error)
+        throw place === 0
+          ? error
+          : inPart(error, 'some of these events are erased, but perhaps not all')
       })
     }
     return found
@@ -161,13 +164,6 @@ function* erasuresOf(events: readonly ErasedEvent[]): Generator<ErasedEvent[]> {
     bytes += size
   }
   if (part.length > 0) yield part
-}
-
-/** A refusal would say that the request had no effect. */
-function erasedInPart(cause: unknown): unknown {
-  if (!(cause instanceof SekaliError)) return cause
-  const detail = 'some of these events are erased, but perhaps not all; repeat the request'
-  return new SekaliError('outcome_unknown', detail, {}, { cause })
 }
 
 export function refuseFault(rule: Terms): void {

@@ -3,6 +3,7 @@
 
 import { SekaliError } from '../../../../client/errors.ts'
 import type { Backend } from '../../../front/api.ts'
+import { inPart } from '../../../front/http/in-part.ts'
 import { keptCheck } from '../../../machine/erasures/kept.ts'
 import { Scope } from '../../../machine/erasures/scope.ts'
 import type { EventCursor } from '../../../machine/formats/command.ts'
@@ -40,8 +41,11 @@ export class Steering {
   }
 
   /** It goes through the positions once, so one that dies again meanwhile is not run twice. */
-  async redrive(group: Group, named?: readonly number[]): Promise<Run> {
-    let count = 0
+  redrive(group: Group, named?: readonly number[]): Promise<Run> {
+    return summed(this.#redrive(group, named))
+  }
+
+  async *#redrive(group: Group, named?: readonly number[]): AsyncGenerator<Run> {
     for (const positions of named ? [named] : this.#dead(group.number)) {
       const keyed = keyingOf(group.record) === 'none' ? [] : positions
       const { matches } = await lookUp(this.#events, group, keyed)
@@ -52,12 +56,10 @@ export class Steering {
         matches,
         nowMs: this.#nowMs(),
       })
-      count += redriven
-      // Going on would let later messages overtake those that had no room.
-      if (redriven < positions.length && positions.some((at) => group.deadLetters.get(at)))
-        return { count, stoppedEarly: true }
+      const stoppedEarly =
+        redriven < positions.length && positions.some((at) => group.deadLetters.get(at))
+      yield { count: redriven, stoppedEarly }
     }
-    return { count, stoppedEarly: false }
   }
 
   *#dead(number: number): Generator<number[]> {
@@ -114,42 +116,40 @@ export class Steering {
   }
 
   /** Without positions, those that are retrying now. One that fails again meanwhile is not run twice. */
-  async retryNow(group: Group, positions?: readonly number[]): Promise<Run> {
+  retryNow(group: Group, positions?: readonly number[]): Promise<Run> {
+    return summed(this.#retryNow(group, positions))
+  }
+
+  async *#retryNow(group: Group, positions?: readonly number[]): AsyncGenerator<Run> {
     const left = [...new Set(positions ?? group.in('later').map(({ position }) => position))]
-    let count = 0
     do {
       const some = left.splice(0, CHANGED_PER_ENTRY_MAX)
-      count += await this.#ask<number>({
+      const count = await this.#ask<number>({
         type: 'retryNow',
         group: group.number,
         positions: some,
         nowMs: this.#nowMs(),
       })
+      yield { count, stoppedEarly: false }
     } while (left.length > 0)
-    return { count, stoppedEarly: false }
   }
 
   /** Without positions, as many as the group has room for, the earliest first. */
-  async runNow(group: Group, positions?: readonly number[]): Promise<Run> {
+  runNow(group: Group, positions?: readonly number[]): Promise<Run> {
+    return summed(this.#runNow(group, positions))
+  }
+
+  async *#runNow(group: Group, positions?: readonly number[]): AsyncGenerator<Run> {
     const named = positions && (await this.#own(group, positions))
     const pages = named
       ? [named.filter(([, , runAtMs = 0]) => runAtMs > this.#events.dueToMs)]
       : this.#scheduled(group)
-    let count = 0
-    try {
-      for await (const matches of pages) {
-        const op = { type: 'runNow', group: group.number, matches, nowMs: this.#nowMs() } as const
-        const started = await this.#ask<number>(op)
-        count += started
-        if (started < matches.length && matches.some((match) => isAhead(match, group)))
-          return { count, stoppedEarly: true }
-      }
-    } catch (error) {
-      const isFull = error instanceof SekaliError && error.code === 'limit_reached'
-      if (!isFull || count === 0) throw error
-      return { count, stoppedEarly: true }
+    for await (const matches of pages) {
+      const op = { type: 'runNow', group: group.number, matches, nowMs: this.#nowMs() } as const
+      const count = await this.#ask<number>(op)
+      const stoppedEarly = count < matches.length && matches.some((match) => isAhead(match, group))
+      yield { count, stoppedEarly }
     }
-    return { count, stoppedEarly: false }
   }
 
   /** Only those stored so far: a job that schedules its successor would never end otherwise. */
@@ -172,6 +172,24 @@ export class Steering {
     const detail = `some of these positions have no event of ${group.record.topic}`
     throw new SekaliError('invalid_request', detail, { field: 'positions', positions: foreign })
   }
+}
+
+/** Each part is a log entry of its own, which can be refused after the earlier ones have had their effect. */
+async function summed(parts: AsyncIterable<Run>): Promise<Run> {
+  let count = 0
+  try {
+    for await (const part of parts) {
+      count += part.count
+      // Going on would let later messages overtake those that had no room.
+      if (part.stoppedEarly) return { count, stoppedEarly: true }
+    }
+  } catch (error) {
+    if (count === 0) throw error
+    const isFull = error instanceof SekaliError && error.code === 'limit_reached'
+    if (isFull) return { count, stoppedEarly: true }
+    throw inPart(error, `it has succeeded for at least ${count} messages`)
+  }
+  return { count, stoppedEarly: false }
 }
 
 const topicOf = (event: EventCursor): string => event.text(event.topicAt, event.eventIdAt)

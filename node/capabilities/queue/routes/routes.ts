@@ -25,6 +25,7 @@ import type { Answer } from '../../../front/http/answer.ts'
 import { readJsonBody } from '../../../front/http/body.ts'
 import type { Env } from '../../../front/http/env.ts'
 import { type HotRequest, hot } from '../../../front/http/hot.ts'
+import { inPart, isFenced } from '../../../front/http/in-part.ts'
 import { jsonOf, READS_JSON, WRITES } from '../../../front/http/openapi/operation.ts'
 import { json, jsonBody, query, route } from '../../../front/http/route.ts'
 import { ingest } from '../../../front/ingest/ingest.ts'
@@ -36,7 +37,7 @@ import type { Group } from '../replicated/group.ts'
 import { isExpiry } from '../replicated/queue-machine.ts'
 import { ACK_READER, CONSUME_READER, PUBLISH_READER } from './bodies.ts'
 import { type Named, positionsOf } from './named-messages.ts'
-import { groupFor } from './set-up.ts'
+import { createGroup } from './set-up.ts'
 
 /** Beyond its wait, a poll skips forgotten messages for so long. Clients give up a try a second later. */
 export const SKIPPING_MS_MAX = 2_000
@@ -212,11 +213,19 @@ async function publish(api: QueueApi, c: Context<Env>): Promise<Response> {
 }
 
 async function consume(api: QueueApi, request: HotRequest): Promise<Answer> {
-  const { service, messages, monotonicMs } = api
   const asked = await readJsonBody(api, request, CONSUME_READER, undefined)
   request.caller.need('work', asked.topic, 'topic')
-  const group = await groupFor(api, asked, request)
-  const wish = askedBy(request, asked.topic, asked)
+  const known = await api.service.find(asked.topic, asked.group)
+  const group = known ?? (await createGroup(api, asked, request))
+  try {
+    return await deliver(api, group, askedBy(request, asked.topic, asked), asked.max)
+  } catch (error) {
+    throw known === null && isFenced(error) ? inPart(error, 'the group is created') : error
+  }
+}
+
+async function deliver(api: QueueApi, group: Group, wish: Asked, max?: number): Promise<Answer> {
+  const { service, messages, monotonicMs } = api
   const startMs = monotonicMs()
   let taken = await service.take(group, wish)
   let texts = await messages.read(service, group, taken)
@@ -231,7 +240,7 @@ async function consume(api: QueueApi, request: HotRequest): Promise<Answer> {
   if (texts.length === 0) return { body: '{"messages":[]}' }
   // Without `max`, there is only one message. Clients can read it as
   // `answer.messages[0].payload` or simply as `answer.payload`.
-  const end = asked.max === undefined ? `,${texts[0]!.slice(1)}` : '}'
+  const end = max === undefined ? `,${texts[0]!.slice(1)}` : '}'
   return { body: `{"messages":[${texts}],"token":${taken.token}${end}` }
 }
 
@@ -267,7 +276,9 @@ async function ack(api: QueueApi, request: HotRequest): Promise<Answer> {
     parts.push(`"results":${await resultsText(caller, results, done.outcome)}`)
   }
   if (done.taken === null) return { body: `{${parts.join()}}` }
-  const texts = await messages.read(service, group, done.taken)
+  const texts = await messages.read(service, group, done.taken).catch((error: unknown) => {
+    throw inPart(error, 'the messages are done, but the next ones could not be read')
+  })
   const end = texts.length === 0 ? '}' : `,"token":${done.taken.token}}`
   return { body: `{${parts.join()},"messages":[${texts}]${end}` }
 }

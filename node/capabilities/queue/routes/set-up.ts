@@ -74,14 +74,12 @@ function missing({ topic, group }: Pick<SetUp, 'topic' | 'group'>): SekaliError 
 }
 
 /** The first worker creates its group with the default settings. */
-export async function groupFor(
+export async function createGroup(
   api: QueueApi,
   { topic, group, create_group }: ConsumeRequest & { readonly group: string },
   { caller, guard }: Asker,
 ): Promise<Group> {
-  const known = await api.service.find(topic, group)
-  if (known === null && create_group === false) throw missing({ topic, group })
-  if (known !== null) return known
+  if (create_group === false) throw missing({ topic, group })
   const op = { topic, group, after: 0, settings: {} }
   refuseOverlap(api, op, caller)
   return api.service.setUp(await counted(api, op), guard)

@@ -176,6 +176,19 @@ describe('a session', () => {
     expect((await send(node, 'POST /queue/consume', JOBS)).body).toMatchObject({ deliveries: 1 })
   })
 
+  test('does not say "no effect" of a poll that has created its group', async () => {
+    const node = await startNode()
+    await identified(node)
+    const waiting = send(node, 'POST /queue/consume?session=a.0.0', { ...JOBS, wait_sec: 20 })
+    await turnsUntil(() => node.backend.clientsWait)
+
+    await fence(node, 'a.0.1')
+    await node.publish(ORDER)
+
+    expect((await waiting).body.code).toBe('outcome_unknown')
+    expect((await waiting).body.field).toBeUndefined()
+  })
+
   test('that a full table has forgotten is refused, and is told how to go on', async () => {
     const node = await startNode()
     await identified(node)

@@ -111,6 +111,7 @@ test('an interrupted discard says how far it came, and can be repeated', async (
   const failure = await world.failure(orders.discard({ source: 'big', deadlineMs: 2_000 }))
 
   expect(String(failure)).toContain('it has discarded 1000 messages before')
+  expect(failure.code).toBe('outcome_unknown')
   network.through = (_, pass) => pass()
   expect(await orders.discard({ source: 'big' })).toEqual({ count: 200 })
 })

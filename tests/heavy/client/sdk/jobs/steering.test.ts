@@ -2,8 +2,10 @@
 
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { GiveUp } from '../../../../../client/index.ts'
+import { problem } from '../../../../client/sdk/world.ts'
+import { jobsOf } from '../../../../node/capabilities/queue/jobs.ts'
 import { openJobs } from './scene.ts'
 
 const LATER = { delay_sec: 3_600 }
@@ -125,6 +127,76 @@ test('a long list goes in parts, and a refusal says how far it came', async () =
     'first 1000 positions',
   )
   expect(await orders.discard({ positions })).toEqual({ count: 2 })
+})
+
+test.each(['dead', 'retrying', 'scheduled'])(
+  'a redrive of %s jobs that is fenced after its first part says that its count may be too low',
+  async (state) => {
+    const { orders, publish, network, world, nodes } = await openJobs()
+    const jobs = jobsOf(nodes[0])
+    await orders.setUp()
+    await publish(
+      Array.from({ length: 1_200 }, (_, n) => `${n}`),
+      state === 'scheduled' ? LATER : {},
+    )
+    for (let failed = 0; state !== 'scheduled' && failed < 1_200;) {
+      const { token, messages } = await jobs.take({ topic: 'orders' })
+      const how = state === 'dead' ? { mode: 'dead' } : LATER
+      await jobs.send('nack', { topic: 'orders', token, ...how })
+      failed += messages.length
+    }
+    const statuses = []
+    network.through = async ({ path, session }, pass) => {
+      if (path !== '/queue/redrive') return pass()
+      if (statuses.length === 0) fenceAfterNextEntry(nodes[0], session)
+      const response = await pass()
+      statuses.push([response.status, response.header('retry-after')])
+      return response
+    }
+
+    const steered = await world.drive(orders.redrive({ state }))
+
+    expect(steered).toEqual({ count: 200, maybeMore: true })
+    expect(statuses[0]).toEqual([503, '0'])
+    expect(await orders.info()).toMatchObject([{ waiting: 1_200 }])
+  },
+)
+
+/** As when another call of the same client gives up an attempt. */
+function fenceAfterNextEntry({ backend }, session: string): void {
+  const [id, generation, epoch] = session.split('.')
+  const request = backend.request.bind(backend)
+  const spy = vi.spyOn(backend, 'request').mockImplementation(async (ops, deadlineMs) => {
+    const answers = await request(ops, deadlineMs)
+    if (ops[0][0] !== 'sessions') return answers
+    spy.mockRestore()
+    await request([['sessions', ['fence', id, Number(generation), Number(epoch) + 1]]], deadlineMs)
+    return answers
+  })
+}
+
+test('a call that has had a part of its effect never fails as if it had none', async () => {
+  const { sekali, orders, publish, network, world } = await openJobs({ shards: 3 })
+  await orders.setUp()
+  const positions = Array.from({ length: 1_001 }, (_, place) => place + 1)
+  await publish(positions.map(String))
+  const briefly = { deadlineMs: 2_000 }
+  const codeOf = async (call) => (await world.failure(call)).code
+  let erasures = 0
+  network.through = async ({ path, body }, pass, shard) => {
+    if (body?.includes('"positions":[1001]')) return problem({ code: 'behind', field: 'session' })
+    if (path === '/forget' && shard === 0)
+      return problem({ code: erasures++ === 0 ? 'outcome_unknown' : 'no_leader' })
+    return shard === 1 && path !== '/cluster' ? refuse() : pass()
+  }
+  const forget = (what) => sekali.retention.forget(what, briefly)
+  const ids = ['orders', 'payments'].map((topic) => ({ topic, event_id: '1' }))
+
+  expect(await codeOf(orders.discard({ positions, ...briefly }))).toBe('outcome_unknown')
+  expect(await codeOf(sekali.queue.group('**', 'all').setUp(briefly))).toBe('outcome_unknown')
+  expect(await codeOf(forget({ ids }))).toBe('outcome_unknown')
+  expect(await codeOf(forget({ topic: 'users' }))).toBe('outcome_unknown')
+  expect(await codeOf(forget({ topic: 'payments' }))).toBe('unreachable')
 })
 
 test('a redrive that stops early says so, and sends no later positions', async () => {
