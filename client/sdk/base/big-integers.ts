@@ -25,7 +25,11 @@ export function reviveBigInteger(
 export function mayBeRounded(parsed: unknown): boolean {
   if (typeof parsed !== 'object') return isUnsafe(parsed)
   if (Array.isArray(parsed)) {
-    for (const item of parsed) if (mayBeRounded(item)) return true
+    // An iterator, or a call for each number, would take longer than parsing a list of numbers.
+    for (let at = 0; at < parsed.length; at += 1) {
+      const item: unknown = parsed[at]
+      if (typeof item === 'object' ? mayBeRounded(item) : isUnsafe(item)) return true
+    }
     return false
   }
   for (const key in parsed) if (mayBeRounded(parsed[key as keyof typeof parsed])) return true

@@ -55,9 +55,11 @@ test('a delay in the outbox counts from its call, also after a restart', async (
   const first = client(options)
   const event = { topic: 'orders', event_id: 'a', payload: { delay_sec: 1 }, delay_sec: 60 }
   await expect(first.publish(event, { deadlineMs: 1 })).rejects.toThrow('the outbox keeps')
-  await first.close()
-
+  const closed = first.close()
+  await world.turns()
   world.clock.advance(40_000)
+  await closed
+
   network.through = (_, pass) => pass()
   const second = client(options)
   await second.flush()
