@@ -9,6 +9,7 @@ import type { EventsPage } from '../../client/contract/api/read.ts'
 import type { RetentionAnswer } from '../../client/contract/api/retention.ts'
 import type { Cluster } from '../../client/contract/api/state.ts'
 import { unpackedText } from '../unpacked.ts'
+import { jsonOf, parsed } from './json.ts'
 import { described, type Event, GROUPS, JOB_STATES, type Model, type Shard } from './model.ts'
 import type { Node, World } from './world.ts'
 
@@ -18,7 +19,7 @@ const FRESH = 'consistency=linearizable'
 
 /** Within `World.eventually`: it does not hold yet. */
 export function soon(holds: unknown, detail: unknown): asserts holds {
-  if (!holds) throw new Error(typeof detail === 'string' ? detail : JSON.stringify(detail))
+  if (!holds) throw new Error(typeof detail === 'string' ? detail : jsonOf(detail))
 }
 
 export const idOf = ({ topic, id, isCloudEvent }: Event) =>
@@ -28,7 +29,7 @@ export const seen = ({ topic, event_id, position, payload }: StoredEvent) => ({
   topic,
   id: event_id,
   position,
-  payload: JSON.stringify(payload),
+  payload: jsonOf(payload),
 })
 
 /** The nodes that must respond with the present state. */
@@ -40,7 +41,11 @@ export function healthy({ trouble, size }: Shard, nodes: readonly Node[]): Node[
 export async function eventsAt(node: Node, query = FRESH, from = 0): Promise<StoredEvent[]> {
   const events: StoredEvent[] = []
   for (let after: unknown = from; after !== null;) {
-    const page = await node.json<EventsPage>(`/events?limit=1000&after=${after}&${query}`)
+    const page = await node.json<EventsPage>(
+      `/events?limit=1000&after=${after}&${query}`,
+      undefined,
+      parsed,
+    )
     events.push(...page.events)
     after = page.next
   }

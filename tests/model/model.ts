@@ -1,5 +1,7 @@
 // What a user may see, according to the docs. Arrays and maps only: nothing here knows the product.
 
+import { jsonOf } from './json.ts'
+
 export const TOPICS = ['a', 'a.x', 'a.y', 'b.x', 'b.y'] as const
 /** The topic of the results of workers. */
 export const RESULTS = 'out'
@@ -24,8 +26,7 @@ export class Violation extends Error {
 }
 
 export function must(holds: unknown, check: string, detail: unknown): asserts holds {
-  if (!holds)
-    throw new Violation(check, typeof detail === 'string' ? detail : JSON.stringify(detail))
+  if (!holds) throw new Violation(check, typeof detail === 'string' ? detail : jsonOf(detail))
 }
 
 /** Each payload has `<<serial>>`, by which its content is found in responses and in raw files. */

@@ -2,6 +2,7 @@
 
 import { writeSync } from 'node:fs'
 import type * as Client from '../../client/index.ts'
+import { jsonOf } from './json.ts'
 import { type Mood, RESULTS, serialIn } from './model.ts'
 
 export interface Job {
@@ -40,7 +41,7 @@ const handler: Client.JobHandler = async ({
   replay,
   new_results,
 }) => {
-  const serial = serialIn(JSON.stringify(payload))
+  const serial = serialIn(jsonOf(payload))
   // Releases without a key name the position in its place.
   writeSync(1, `${JSON.stringify({ serial, key: key ?? String(position) } satisfies Delivery)}\n`)
   const mood = moods[serial]

@@ -139,7 +139,11 @@ export class Node implements Seat {
     return fetch(this.url + route, { signal: AbortSignal.timeout(this.#world.patienceMs), ...init })
   }
 
-  async json<Body>(route: string, body?: unknown): Promise<Body> {
+  async json<Body>(
+    route: string,
+    body?: unknown,
+    parse: (text: string) => unknown = JSON.parse,
+  ): Promise<Body> {
     const post = {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
@@ -147,7 +151,7 @@ export class Node implements Seat {
     }
     const response = await this.fetch(route, body === undefined ? {} : post)
     if (!response.ok) throw new Error(`${this.url}${route}: ${await response.text()}`)
-    return (await response.json()) as Body
+    return parse(await response.text()) as Body
   }
 
   /** The values of a metric. A checkout may lack it. */

@@ -4,6 +4,7 @@ import { createHmac } from 'node:crypto'
 import * as fc from 'fast-check'
 import type { FollowedEvent } from '../../../client/sdk/client-options.ts'
 import { CLOUD_SOURCE, healthy, seen, soon } from '../checks.ts'
+import { parsed } from '../json.ts'
 import {
   type Draft,
   described,
@@ -55,7 +56,7 @@ export async function publish(
     drafts.map(({ topic, id, payload }) => ({
       topic,
       event_id: id,
-      payload: JSON.parse(payload),
+      payload: parsed(payload),
       ...time,
     })),
   )

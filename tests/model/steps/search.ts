@@ -6,6 +6,7 @@ import type { ConsumeAnswer } from '../../../client/contract/api/queue.ts'
 import type { EventsQuery } from '../../../client/sdk/client-options.ts'
 import { queryText } from '../../plain-query.ts'
 import { eventsAt, healthy, seen, soon } from '../checks.ts'
+import { jsonOf, parsed } from '../json.ts'
 import { type Draft, described, type Event, type Model, must, type Shard } from '../model.ts'
 import { type Filters, passes, timeOf } from '../scan.ts'
 import type { Node, World } from '../world.ts'
@@ -69,7 +70,7 @@ function logDraft({ topics, hour, rarity, shift }: Logs, place: number, model: M
   const minute = place % 7 === 5 ? (serial * 110) % 240 : 60 * hour + 2 * place
   return {
     ...{ topic: picked(topics, place), id: `e${serial}`, isCloudEvent: false },
-    ...{ written, payload: JSON.stringify(JSON.parse(written)) },
+    ...{ written, payload: jsonOf(parsed(written)) },
     source: place % 13 === 2 ? 'rare' : 'common',
     timestamp: place % 3 === 0 ? at(minute + 420).replace('Z', '+07:00') : at(minute),
   }
