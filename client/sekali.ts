@@ -40,6 +40,7 @@ import {
   type SekaliOptions,
   type TopicSummary,
 } from './sdk/client-options.ts'
+import { adapted } from './sdk/edge/adapter.ts'
 import { type Lock, type LockOptions, tenureOf } from './sdk/locks/locks.ts'
 import type { Terms } from './sdk/publish/publish-call.ts'
 import { PublishQueue } from './sdk/publish/queue.ts'
@@ -116,7 +117,7 @@ export class Sekali {
     const nodes = shards?.join() ?? options.nodes
     this.#connection = new Connection(
       { ...options, nodes },
-      ports ?? systemPorts({ ...options, token: undefined }),
+      ports ?? adapted(systemPorts({ ...options, token: undefined })),
     )
     this.#makeId = eventIds(this.#connection.ports)
     this.#shards =

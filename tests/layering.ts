@@ -22,7 +22,7 @@ const COLUMNS_MAX = 100
 export const ORDER: Readonly<Record<string, string>> = {
   raft: 'core/ ports.ts log/ transport/ ./',
   client:
-    'contract/ errors.ts sdk/platform/ sdk/base/ sdk/call/ sdk/publish/ sdk/outbox/ sdk/locks/ ' +
+    'contract/ errors.ts sdk/platform/ sdk/base/ sdk/call/ sdk/edge/ sdk/publish/ sdk/outbox/ sdk/locks/ ' +
     'sdk/cache/ sdk/work/ sdk/push/ sdk/queue/ sdk/retention/ sdk/ sdk/recurring/ sdk/read/ sdk/shards/ sdk/target/ ./',
   'client/contract': './ logs/ query/ api/ files/',
   node: 'util/ data-dir/entries.ts leveldb/ machine/ config/ peers/ background/ front/ capabilities/ group/ data-dir/ legacy/first-release/ legacy/ assembly/ ./',

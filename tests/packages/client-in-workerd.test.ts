@@ -111,8 +111,9 @@ beforeAll(async () => {
   const runtimes = VERSIONS.map((version) => `workerd-${version}@npm:workerd@${version}`)
   await project.install(tarball('sekali-client'), 'esbuild', ...runtimes)
   project.write('worker.js', WORKER)
-  // The conditions are those of Wrangler.
-  const flags = ['--bundle', '--format=esm', '--conditions=workerd,worker', '--outfile=bundle.js']
+  // The conditions are those of Wrangler, and `node`, which OpenNext adds.
+  const conditions = '--conditions=workerd,worker,node'
+  const flags = ['--bundle', '--format=esm', conditions, '--outfile=bundle.js']
   await project.run(project.program('esbuild', 'bin/esbuild'), ['worker.js', ...flags])
   await once(proxy.listen(proxyPort, '127.0.0.1'), 'listening')
 })

@@ -98,7 +98,7 @@ export class Cache {
     this.#connection = connection
     this.#makeId = makeId
     // Copies need a watch that outlives the call.
-    this.#isNear = near && !connection.ports.isolatesCalls
+    this.#isNear = connection.host.shared(near) ?? false
   }
 
   /** Null if there is no value and no `load`. */

@@ -1,10 +1,10 @@
-// One call. It asks one node after another, until an answer ends the call or the deadline comes.
+// Makes a call: it performs each step that retry.ts decides, and records what has come of it.
 // All retries of the client are here.
 
 import type { ErrorCode } from '../../contract/api/error-codes.ts'
 import { FIRST_HISTORY, HEADERS } from '../../contract/api/headers.ts'
 import { spansShards } from '../../contract/api/shards.ts'
-import type { SekaliError } from '../../errors.ts'
+import { SekaliError } from '../../errors.ts'
 import { guarded } from '../base/guarded.ts'
 import { type HttpAnswer, type HttpRequest, wasNeverSent } from '../platform/transport.ts'
 import { Discovery, rosterSchema } from './discovery.ts'
@@ -16,25 +16,24 @@ import {
   mayHaveEffect,
   meaningOf,
 } from './failures.ts'
+import { PROCESS } from './host.ts'
 import type { Identity } from './identity.ts'
 import { LeaderWatch } from './leader-watch.ts'
 import { type Kind, Outages } from './outages.ts'
 import type { Ports } from './ports.ts'
-import { Refusals } from './refusals.ts'
 import {
-  endlessFactorMax,
-  noteResponse,
-  noteTimeout,
+  type Ask,
+  mayRepeat,
+  nextStep,
   PROXY_RETRY_AFTER_MS_MAX,
   parseRetryAfter,
-  pauseBeforeTry,
-  timeFactor,
+  type Step,
 } from './retry.ts'
 import type { KnownNode, Roster } from './roster.ts'
 import { ShardCheck } from './shard-check.ts'
 import type { Span } from './span.ts'
 import type { TokenSource } from './token.ts'
-import { ForeignResponse, isTimeout, type Retry, Tries } from './tries.ts'
+import { type Attempt, isTimeout, type Retry, reasonOf, Tries, textOf } from './tries.ts'
 import { type Sent, Wire } from './wire.ts'
 
 /** A function is called for each try, with the time that the node may wait. */
@@ -80,18 +79,19 @@ interface CallerOptions {
   readonly closing: AbortSignal
 }
 
-interface Attempt<Value = unknown> extends Sent {
+/** An attempt on its way. */
+interface Running<Value = unknown> extends Sent {
   readonly call: Call<Value>
   readonly span: Span
   readonly tries: Tries
-  readonly node: KnownNode
-  /** How often this node was asked again at once, with a newer identity or session. */
-  readonly repeats: number
+  readonly step: Ask
+  readonly bodyLength: number
 }
 
-const REPEATS_MAX = 3
-/** After so many refusals without a verdict, the pause grows as in an outage. */
-const QUICK_REFUSALS_MAX = 24
+type Failure = Omit<Attempt, 'node' | 'open' | 'length' | 'bodyLength' | 'token'>
+
+/** So much before its time a timer may fire. */
+const EARLY_TIMER_MS = 5
 
 const CLUSTER: Call<ReturnType<typeof rosterSchema.parse>> = {
   method: 'GET',
@@ -110,25 +110,23 @@ export class Caller {
   /** Null if each try needs its own. */
   readonly #leaderWatch: LeaderWatch | null
   readonly #wire: Wire
-  readonly #refusals: Refusals
   #position = 0
   #history: string | null = null
 
   constructor(roster: Roster, ports: Ports, options: CallerOptions) {
-    const { tryMs, token, warn, closing } = options
-    const onMove = (): void => this.#forgetCluster()
-    const wire = new Wire(ports, { roster, tryMs, token, warn, closing, onMove })
+    const { tryMs, warn } = options
+    const host = ports.host ?? PROCESS
+    const wire = new Wire(ports, options)
     this.roster = roster
     this.#ports = ports
     this.#options = options
     this.#wire = wire
     this.identity = wire.identity
-    this.#refusals = new Refusals(roster, wire.token, ports)
-    this.outages = new Outages(ports, warn, !ports.isolatesCalls)
+    this.outages = new Outages(ports, warn, host.shared(ports) !== null)
     this.shardCheck = new ShardCheck(options.shard)
     const ask = (node: KnownNode) => wire.askCluster(node, tryMs)
     this.discovery = new Discovery(roster, ports, this.shardCheck, ask)
-    this.#leaderWatch = ports.isolatesCalls ? null : new LeaderWatch(roster, ports, wire)
+    this.#leaderWatch = host.shared(new LeaderWatch(roster, ports, wire))
   }
 
   /** The highest position that this client has seen. */
@@ -184,68 +182,98 @@ export class Caller {
     const startMs = this.#ports.monotonicMs()
     try {
       for (;;) {
-        if (tries.last !== null) {
-          outages.failed(tries, kindOf(call), startMs, `${tries.last.url}: ${tries.last.reason}`)
-          if (!(await this.#pause(call, span, tries))) break
+        const step = this.#nextStep(call, span, tries)
+        const { last } = tries
+        if (step.type === 'move') {
+          this.#moveTo(step.identity)
+          continue
         }
-        if (span.leftMs() <= 0) break
-        const value = await this.#try({
-          call,
-          span,
-          tries,
-          node: this.#pick(call, tries),
-          repeats: 0,
-        })
+        if (step.type === 'refused') {
+          if (call.node === undefined) this.#wire.token.noteAgreed(last!)
+          throw step.error
+        }
+        const hasFailed = last !== null && last.outcome !== 'outdated'
+        if (hasFailed) outages.failed(tries, kindOf(call), startMs, textOf(last))
+        if (step.type !== 'ask') throw step.error
+        if (hasFailed) await this.#pause(call, span, last, step.pauseMs)
+        if (span.leftMs() <= 0) throw tries.givenUp()
+        const value = await this.#attempt(call, span, tries, step)
         if (value !== null) return value
-        if (tries.timeouts === call.timeoutsMax) break
       }
-      throw tries.givenUp()
     } finally {
       // A stream has not succeeded before something has come through it (streams.ts).
       if (!call.streams) outages.ended(tries)
+      this.identity.warnOfStrangers(tries.attempts)
     }
   }
 
-  /** Notes that the last try has failed. The next try then asks another node. */
-  failed(tries: Tries, cause: unknown, open = false, retryAfterMs = 0): void {
-    tries.failures += 1
-    tries.noteFailure(cause, open, this.#ports.monotonicMs() + retryAfterMs)
-    if (!isFaultOfNode(cause)) return
-    this.discovery.suspectChange()
-    this.roster.failed(tries.node!)
+  /** Notes that the stream of the last attempt has ended. The next attempt then asks another node. */
+  broke(tries: Tries, cause: unknown): void {
+    const isOutage = cause instanceof SekaliError && meaningOf(cause) === 'outage'
+    const outcome = isOutage ? 'outage' : isTimeout(cause) ? 'timeout' : 'lost'
+    const sent = { length: 'full', bodyLength: 0, token: this.#wire.token.value } as const
+    this.#add(tries, { ...sent, node: tries.node!, outcome, cause, open: false })
   }
 
-  #pick({ node, needsLeader }: Call<unknown>, { failed }: Tries): KnownNode {
-    return node ?? this.roster.pick(needsLeader, failed, this.#ports.monotonicMs())
+  #nextStep(call: Call<unknown>, span: Span, { attempts, last }: Tries): Step {
+    const { roster } = this
+    const { node, path } = call
+    const known = {
+      nodes: node === undefined ? roster.ranked(call.needsLeader) : [node],
+      leader: isWatchable(call, last?.outcome === 'timeout' ? 0 : call.waitMs)
+        ? roster.leader
+        : null,
+      memberCount: roster.memberCount,
+      isBalanced: roster.mayBeBalanced && (node?.given ?? true),
+      sightings: this.identity.sightings,
+      token: this.#wire.token.value,
+    }
+    const isPublish = typeof path === 'string' && path.startsWith('/publish')
+    const refusal = last?.outcome === 'refused' ? (last.cause as SekaliError) : null
+    const outlasts =
+      refusal !== null && this.#ports.outlastsRefusal?.(refusal, call.writes === true)
+    return nextStep(attempts, known, {
+      nowMs: this.#ports.monotonicMs(),
+      leftMs: span.leftMs(),
+      random: last === null ? 0 : this.#ports.random(),
+      tryMs: this.#options.tryMs,
+      waitMs: call.waitMs ?? 0,
+      kind: call.streams ? 'stream' : isPublish ? 'publish' : 'other',
+      isPinned: node !== undefined,
+      outlastsRefusals: span.outlastsRefusals || outlasts === true,
+      timeoutsMax: call.timeoutsMax,
+    })
   }
 
-  /** Resolves with false if the deadline would come first. */
-  async #pause(call: Call<unknown>, span: Span, tries: Tries): Promise<boolean> {
-    const { barredUntilMs = 0 } = tries.failed.get(this.#pick(call, tries)) ?? {}
-    const barredMs = barredUntilMs - this.#ports.monotonicMs()
-    const pauseMs = pauseBeforeTry(tries.failures, barredMs, this.#ports.random)
-    if (pauseMs >= span.leftMs()) return false
-    const { url, reason, open, cause } = tries.last!
-    const tell = (): unknown => this.#options.onRetry?.({ url, reason, open, pauseMs, cause })
+  async #pause(call: Call<unknown>, span: Span, last: Attempt, pauseMs: number): Promise<void> {
+    const { node, open, cause } = last
+    const retry = { url: node.url, reason: reasonOf(last), open, pauseMs, cause }
+    const tell = (): unknown => this.#options.onRetry?.(retry)
     // An error of onRetry ends a call of the program, but not one of a worker.
     if (span.outages === undefined) tell()
     else guarded('onRetry', tell)
     if (pauseMs > 0) await span.sleep(pauseMs)
-    return true
+    // Only a call that may ask all nodes finds out whether the cluster has been replaced.
+    if (call.node !== undefined && last.outcome === 'foreign') {
+      await this.call(CLUSTER, span).catch(() => span.throwIfAborted())
+    }
   }
 
-  /** Returns null if the try has failed and can be repeated. */
-  async #try<Value>(attempt: Attempt<Value>): Promise<Value | null> {
-    const { call, span, tries, node } = attempt
+  /** Returns the value of the call, throws its final error, or adds a failure and returns null. */
+  async #attempt<Value>(
+    call: Call<Value>,
+    span: Span,
+    tries: Tries,
+    step: Ask,
+  ): Promise<Value | null> {
     const { method, writes = false, streams = false } = call
-    const waitMs = tries.hasTimedOut ? 0 : (call.waitMs ?? 0)
+    const { node, waitMs } = step
     const path = typeof call.path === 'function' ? call.path(waitMs) : call.path
     const body = typeof call.body === 'function' ? call.body(waitMs) : (call.body ?? null)
+    const running: Running<Value> = { call, span, tries, step, bodyLength: body?.length ?? 0 }
     const waits = streams || waitMs > 0 || call.hasOwnConnection === true
-    const isWatched = !waits && call.node === undefined && this.roster.isLeader(node)
-    const factor = this.#timeFactor(attempt, path, body?.length ?? 0, isWatched)
-    const tryMs = this.#options.tryMs * (streams ? Math.min(1, factor) : factor)
-    const timeMs = Math.min(span.leftMs(), tryMs + waitMs)
+    const isWatched = node === this.roster.leader && isWatchable(call, waitMs)
+    const timeMs = Math.min(span.leftMs(), step.timeoutMs + waitMs)
     let wasSent = false
     const onSend = (): void => {
       wasSent = true
@@ -257,108 +285,102 @@ export class Caller {
     try {
       answer = await span.within(timeMs, (signal, giveUp) => {
         const request = { method, path, body, waits, signal, onSend }
-        const sent = this.#wire.send(node, request, call.isFenced, attempt)
+        const sent = this.#wire.send(node, request, call.isFenced, running)
         if (!isWatched) return sent
         const watch = this.#leaderWatch ?? new LeaderWatch(this.roster, this.#ports, this.#wire)
         return watch.during(sent, { node, giveUp })
       })
-    } catch (error) {
-      const mayHaveArrived = wasSent && !wasNeverSent(error)
-      if (mayHaveArrived) this.#abandon(attempt)
+    } catch (cause) {
+      const mayHaveArrived = wasSent && !wasNeverSent(cause)
+      if (mayHaveArrived) this.#abandon(running)
+      // Publishes end their request at their deadline. The next ones must not meet the same silent node.
+      if (span.isAborted && span.leftMs() < EARLY_TIMER_MS)
+        this.#leave({ node, outcome: 'timeout' })
       span.throwIfAborted()
-      if (isTimeout(error)) noteTimeout(tries, factor)
-      // The status of a proxy says more than a read that the deadline has cut short.
-      const isCutShort = !writes && timeMs < tryMs && isTimeout(error)
-      if (isCutShort && tries.last?.cause instanceof ForeignResponse) return null
-      this.failed(tries, error, writes && mayHaveArrived)
-      // Behind one address, a call needs many chances, which growing pauses would take away again.
-      const isDetour = this.roster.isDetour(node) && call.node === undefined
-      if (isDetour || (factor < 1 && isTimeout(error))) tries.failures -= 1
-      return null
+      const outcome = isTimeout(cause) ? 'timeout' : 'lost'
+      return this.#failed(running, { outcome, cause }, mayHaveArrived)
     }
     tries.isWriting = false
-    return this.#judge(attempt, answer)
+    return this.#read(running, answer)
   }
 
-  #timeFactor(attempt: Attempt, path: string, bodyLength: number, isWatched: boolean): number {
-    const { span, tries, node } = attempt
-    const factor = timeFactor(tries, node.given && this.roster.mayBeBalanced, bodyLength)
-    if (Number.isFinite(span.leftMs())) return factor
-    const { tryMs } = this.#options
-    const isPublish = path.startsWith('/publish')
-    return Math.min(factor, endlessFactorMax(tries, { tryMs, bodyLength, isWatched, isPublish }))
-  }
-
-  /** Returns the value of the call, throws its final error, or notes a failure. */
-  #judge<Value>(attempt: Attempt<Value>, answer: HttpAnswer): Promise<Value | null> | Value | null {
-    const { call, tries, node, repeats } = attempt
+  #read<Value>(running: Running<Value>, answer: HttpAnswer): Value | null {
     if (this.identity.isForeign(answer)) {
       answer.stream?.close()
-      this.failed(tries, new Error('it belongs to another cluster'))
-      this.identity.noteForeign(node)
-      return null
+      const cause = new Error('it belongs to another cluster')
+      const identity = answer.header(HEADERS.identity)
+      return this.#failed(running, { outcome: 'foreign', cause, identity }, false)
     }
     this.discovery.readNews(answer)
     const json = jsonOf(answer.text)
-    const value = answer.status === 200 ? call.read(json, answer) : null
+    const value = answer.status === 200 ? running.call.read(json, answer) : null
     if (value !== null) {
-      this.#answered(attempt, answer)
+      this.#answered(running, answer)
       return value
     }
     answer.stream?.close()
     const error = errorOf(answer.status, json)
-    if (mayHaveEffect(error)) this.#abandon(attempt)
-    if (error === null) this.#outage(attempt, answer, error)
-    else if (this.#wire.wasOutdated(attempt, error)) {
-      if (repeats < REPEATS_MAX) return this.#try({ ...attempt, repeats: repeats + 1 })
-      this.failed(tries, error)
-    } else if (meaningOf(error) === 'refused') this.#refused(attempt, error)
-    else if (this.#isFinal(attempt, error)) {
-      this.#answered(attempt, answer)
+    if (mayHaveEffect(error)) this.#abandon(running)
+    return this.#failed(running, this.#failureOf(running, answer, error), mayHaveEffect(error))
+  }
+
+  /** Throws the error if it is the cluster's answer to the call. */
+  #failureOf(running: Running, answer: HttpAnswer, cause: SekaliError | null): Failure {
+    const { call, span, tries, token } = running
+    const { status } = answer
+    const nowMs = this.#ports.monotonicMs()
+    const askedMs = parseRetryAfter(answer.header('retry-after'), this.#ports.wallMs())
+    if (cause === null) {
+      const barredUntilMs = nowMs + Math.min(askedMs, PROXY_RETRY_AFTER_MS_MAX)
+      const error = new Error(`${status} from what is no node`)
+      return { outcome: 'proxy', cause: error, status, barredUntilMs }
+    }
+    if (this.#wire.wasOutdated(running, cause)) {
+      return { outcome: mayRepeat(tries.attempts) ? 'outdated' : 'outage', cause }
+    }
+    if (meaningOf(cause) === 'refused') {
+      const isFirst = !tries.attempts.some(({ outcome }) => outcome === 'refused')
+      const refusal = this.#wire.token.noteRefusal(token, cause, isFirst)
+      return { outcome: 'refused', cause, refusal }
+    }
+    const isFinal = meaningOf(cause) === 'wrong' || cause.code === call.final
+    if (isFinal && (!span.outlastsRefusals || isFaultOfEvent(cause))) {
+      this.#answered(running, answer)
       // It is another cluster, without an identity. The program now knows that, so its next reads begin anew.
-      this.#position = error.facts.last_position ?? this.#position
-      throw error
-    } else this.#outage(attempt, answer, error)
+      this.#position = cause.facts.last_position ?? this.#position
+      throw cause
+    }
+    if (cause.facts.leader !== undefined) this.roster.learn([cause.facts.leader])
+    return { outcome: 'outage', cause, barredUntilMs: nowMs + askedMs }
+  }
+
+  #failed(running: Running, failure: Failure, mayHaveArrived: boolean): null {
+    const { call, tries, step, bodyLength, token = this.#wire.token.value } = running
+    const open = call.writes === true && mayHaveArrived
+    tries.isWriting = false
+    this.#add(tries, { ...failure, node: step.node, length: step.length, open, bodyLength, token })
     return null
   }
 
-  #refused({ call, span, tries, node, token }: Attempt, error: SekaliError): void {
-    tries.noteFailure(error, false, 0)
-    const isFinal = this.#refusals.isFinal(tries, error, token, call.node !== undefined)
-    const outlasts =
-      span.outlastsRefusals || this.#ports.outlastsRefusal?.(error, call.writes === true)
-    if (isFinal && !outlasts) throw error
-    // At first the pause does not grow, so that a wrong token is told quickly.
-    const isQuick = !isFinal && tries.refusals!.count <= QUICK_REFUSALS_MAX
-    tries.failures = isQuick ? Math.max(1, tries.failures) : tries.failures + 1
-    this.roster.failed(node)
+  #add(tries: Tries, attempt: Attempt): void {
+    tries.add(attempt)
+    if (attempt.outcome !== 'outdated' && isFaultOfNode(attempt.cause)) this.#leave(attempt)
   }
 
-  #outage({ call, tries }: Attempt, answer: HttpAnswer, error: SekaliError | null): void {
-    const { leader } = error?.facts ?? {}
-    if (leader !== undefined) this.roster.learn([leader])
-    if (error !== null) {
-      noteResponse(tries)
-      if (tries.refusals !== null) tries.refusals.count = 0
-    }
-    const cause = error ?? new ForeignResponse(answer.status)
-    const retryAfterMs = parseRetryAfter(answer.header('retry-after'), this.#ports.wallMs())
-    const pauseMs = error ? retryAfterMs : Math.min(retryAfterMs, PROXY_RETRY_AFTER_MS_MAX)
-    this.failed(tries, cause, call.writes === true && mayHaveEffect(error), pauseMs)
+  #leave(attempt: Pick<Attempt, 'node' | 'outcome' | 'identity'>): void {
+    this.identity.noteFailure(attempt)
+    this.roster.failed(attempt.node)
+    if (attempt.outcome !== 'refused') this.discovery.suspectChange()
   }
 
-  #isFinal({ call, span }: Attempt, error: SekaliError): boolean {
-    if (span.outlastsRefusals && !isFaultOfEvent(error)) return false
-    return meaningOf(error) === 'wrong' || error.code === call.final
+  #abandon(running: Running): void {
+    this.#wire.abandon(running)
+    running.call.onAbandoned?.()
   }
 
-  #abandon(attempt: Attempt): void {
-    this.#wire.abandon(attempt)
-    attempt.call.onAbandoned?.()
-  }
-
-  #answered({ call, span, tries, node }: Attempt, answer: HttpAnswer): void {
-    this.identity.noteOwn(answer)
+  #answered({ call, span, tries, step: { node } }: Running, answer: HttpAnswer): void {
+    // Only from a node that has served this client. One that refuses it may belong to anybody.
+    this.identity.name ??= answer.header(HEADERS.identity)
     this.roster.answered(node, answer.header(HEADERS.node))
     this.roster.leads(answer.header(HEADERS.leader), Number(answer.header(HEADERS.term)))
     this.saw(Number(answer.header(HEADERS.position)) || 0)
@@ -369,12 +391,17 @@ export class Caller {
     if (!call.streams) (span.outages ?? this.outages).succeeded(tries, kindOf(call))
   }
 
-  #forgetCluster(): void {
+  #moveTo(identity: string | null): void {
     this.#position = 0
     this.#history = FIRST_HISTORY
     this.roster.forgetCluster()
     this.discovery.suspectChange()
+    this.#wire.moveTo(identity)
   }
 }
+
+/** True if an attempt at the leader can end as soon as another node leads. */
+const isWatchable = (call: Call<unknown>, waitMs = 0): boolean =>
+  waitMs === 0 && !call.streams && !call.hasOwnConnection && call.node === undefined
 
 const kindOf = ({ method }: Call<unknown>): Kind => (method === 'GET' ? 'read' : 'write')

@@ -23,8 +23,7 @@ import { PayloadJson, type PayloadOptions } from '../base/payload.ts'
 import type { HttpRequest } from '../platform/transport.ts'
 import { type Call, Caller, type PerTry } from './caller.ts'
 import { hedged } from './hedged.ts'
-import { InFlight, IsolatedInFlight } from './in-flight.ts'
-import { sharedController } from './polled-signal.ts'
+import { type Host, PROCESS } from './host.ts'
 import type { Ports } from './ports.ts'
 import { Roster } from './roster.ts'
 import { Span } from './span.ts'
@@ -129,9 +128,10 @@ const CLEAN_UP_MS = 10_000
 
 export class Connection {
   readonly ports: Ports
+  readonly host: Host
   readonly roster: Roster
   readonly caller: Caller
-  readonly inFlight: InFlight | IsolatedInFlight
+  readonly inFlight: ReturnType<Host['inFlight']>
   readonly payloads: PayloadJson
   /** It gets a predicate, such as "works again". */
   readonly warn: (text: string) => void
@@ -147,9 +147,10 @@ export class Connection {
     const { onWarning = (line) => console.warn('sekali: %s', line) } = options
     const name = shard === undefined ? 'the client' : `the client of shard ${shard}`
     const warn = (text: string): void => guarded('onWarning', () => onWarning(`${name} ${text}`))
-    this.#closing = sharedController(ports)
-    this.#overdue = sharedController(ports)
-    this.inFlight = ports.isolatesCalls ? new IsolatedInFlight(ports) : new InFlight()
+    this.host = ports.host ?? PROCESS
+    this.#closing = this.host.controller()
+    this.#overdue = this.host.controller()
+    this.inFlight = this.host.inFlight()
     const closing = this.#closing.signal
     this.#options = options
     this.onWarning = onWarning

@@ -64,9 +64,9 @@ export class Discovery {
     if (this.#ports.monotonicMs() - this.#askedMs >= MEMBER_NEWS_MS) void this.#ask(node)
   }
 
-  /** Where a request ends with its last call, a question after the answer would never be answered. */
+  /** A program or request may end with its last call, and a question after that would never be answered. */
   beforeTry(node: KnownNode): void {
-    if (this.#ports.isolatesCalls && node.hasAnswered && node.failure === 0) this.answered(node)
+    if (node.hasAnswered && node.failure === 0) this.answered(node)
   }
 
   close(): void {
@@ -76,16 +76,16 @@ export class Discovery {
 
   /** Resolves with false if the node does not respond. */
   async #ask(node: KnownNode): Promise<boolean> {
-    const { isolatesCalls } = this.#ports
     const askedMs = this.#ports.monotonicMs()
-    this.#askedMs = isolatesCalls ? askedMs - MEMBER_NEWS_MS + ASK_AGAIN_MS : askedMs
+    const pendingMs = askedMs - MEMBER_NEWS_MS + ASK_AGAIN_MS
+    this.#askedMs = pendingMs
     this.#askAgainWhenIdle()
     const answer = await this.#askCluster(node)
     if (answer === null) {
       this.suspectChange()
       return false
     }
-    if (isolatesCalls) this.#askedMs = askedMs
+    if (this.#askedMs === pendingMs) this.#askedMs = askedMs
     const cluster = rosterSchema.safeParse(jsonOf(answer.text))
     if (!cluster.success) return false
     this.#roster.answered(node, answer.header(HEADERS.node))

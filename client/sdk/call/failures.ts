@@ -3,7 +3,7 @@
 //
 //   wrong     The request is wrong. That is final, and nothing else may discard an event.
 //   refused   The client is refused: its token, its rights or the host name. That is final only if
-//             the other nodes agree (refusals.ts).
+//             the other nodes agree (retry.ts).
 //   outage    Everything else, also each response that is not sekali's. The call tries elsewhere.
 
 import { z } from 'zod'

@@ -1,10 +1,11 @@
 // What the SDK needs from outside: time, random numbers and the network. Tests replace them.
 
-import { HttpTransport, isolatesCalls } from '#platform'
+import { HttpTransport } from '#platform'
 import type { SekaliError } from '../../errors.ts'
 import { type EventIdPorts, systemIdPorts } from '../base/event-id.ts'
 import { Quarantine } from '../base/quarantine.ts'
 import type { Transport, TransportOptions } from '../platform/transport.ts'
+import type { Host } from './host.ts'
 
 export interface Clock {
   /** A clock for measuring. Only differences matter. */
@@ -17,11 +18,8 @@ export interface Clock {
 
 export interface Ports extends Clock, EventIdPorts {
   readonly transport: Transport
-  /**
-   * @internal True if timers and connections belong to the incoming request that has made them, and vanish
-   * with it. Calls then share what they know, but none depends on work that another has begun.
-   */
-  readonly isolatesCalls?: boolean
+  /** @internal By default, a process. */
+  readonly host?: Host
   /** @internal Shared by all clients that die together. By default, each worker has its own. */
   readonly quarantine?: Quarantine
   /** @internal Resolves in the next turn of the event loop. By default, the platform does that. */
@@ -45,7 +43,8 @@ export function systemPorts(options: TransportOptions = {}): Ports {
   return {
     ...systemIdPorts(),
     transport: new HttpTransport(options),
-    ...(isolatesCalls ? { isolatesCalls } : { quarantine, whenIdle }),
+    quarantine,
+    whenIdle,
     monotonicMs: () => performance.now(),
     after: (ms, callback) => {
       const dueMs = performance.now() + ms

@@ -1,10 +1,10 @@
-// The nodes that a client knows, and which of them it asks next. This file sends nothing.
+// The nodes that a client knows, and which of them it prefers. This file sends nothing.
 //
 // A client begins with a random node, so that many clients use all nodes equally. It stays there
 // while the node answers. So it can read at once what it has published. If the node fails, the
 // client moves to the node whose last failure is the oldest. If several are equal, the nodes from
 // the user come first, because addresses from /cluster may not work from here. After them comes the
-// leader. One call asks every node before it asks one of them again.
+// leader.
 //
 // Publishes, work and locks need the leader, so they go straight there as soon as the client knows
 // it. Another node would have to pass them on. This needs an address from the user: with only one,
@@ -24,10 +24,6 @@ export interface KnownNode {
   hasAnswered: boolean
 }
 
-/** The nodes that have failed in one call, the latest last, each with the end of its Retry-After. */
-type Failed = ReadonlyMap<KnownNode, { readonly barredUntilMs: number }>
-const NONE: Failed = new Map()
-
 /** A client keeps at most this many nodes that it has learned. A real cluster has fewer. */
 const LEARNED_MAX = 32
 
@@ -35,16 +31,16 @@ export class Roster {
   readonly nodes: KnownNode[]
   /** The nodes from the user. */
   readonly named: readonly KnownNode[]
+  /** Null if the client does not know it, or has no other address than that of one node. */
+  leader: KnownNode | null = null
+  memberCount: number | null = null
   readonly #learnsHttpsOnly: boolean
   #current: KnownNode
   #leaderId: string | null = null
   #term = 0
-  /** Null if the client does not know it, or has no other address than that of one node. */
-  #leader: KnownNode | null = null
   #failures = 0
   /** The highest applied index of a node whose list of members the client has seen. */
   #listedAt = 0
-  #memberCount: number | null = null
 
   /** With `learnsHttpsOnly`, new nodes need https: a token must not reach an unknown program. */
   constructor(urls: readonly string[], random: () => number, learnsHttpsOnly = false) {
@@ -57,26 +53,18 @@ export class Roster {
 
   /** True if the user has named one address, behind which there may be several nodes. */
   get mayBeBalanced(): boolean {
-    return this.named.length === 1 && this.#memberCount !== 1
+    return this.named.length === 1 && this.memberCount !== 1
   }
 
-  /** True for a discovered address that may not work from here. After it comes the user's again. */
-  isDetour({ given, hasAnswered }: KnownNode): boolean {
-    return this.mayBeBalanced && !given && !hasAnswered
+  /** The node to ask first. `needsLeader`: the request is for the leader, if that is known and well. */
+  pick(needsLeader = false): KnownNode {
+    return needsLeader && this.leader?.failure === 0 ? this.leader : this.#current
   }
 
-  /** The node to ask now. `needsLeader`: the request is for the leader, if that is known and well. */
-  pick(needsLeader = false, failed = NONE, nowMs = 0): KnownNode {
-    const usual = needsLeader && this.#leader?.failure === 0 ? this.#leader : this.#current
-    if (failed.size === 0) return usual
-    const order = [...failed.keys()]
-    const last = order.at(-1)!
-    // If one discovered address does not work from here, the others probably do not either.
-    if (this.isDetour(last)) return this.named[0]!
-    if (!failed.has(usual)) return usual
-    const barredMs = (node: KnownNode) =>
-      Math.max(0, (failed.get(node)?.barredUntilMs ?? 0) - nowMs)
-    return this.#best((node) => [barredMs(node), order.indexOf(node)])
+  /** All nodes, in the order in which a call asks them. */
+  ranked(needsLeader = false): KnownNode[] {
+    const first = this.pick(needsLeader)
+    return [first, ...this.#sorted().filter((node) => node !== first)]
   }
 
   /** Finds a node by its id or URL. Returns null for an id that no node has told yet. */
@@ -104,16 +92,16 @@ export class Roster {
     this.#failures += 1
     node.failure = this.#failures
     // Another call may already have chosen another node.
-    if (this.#current === node) this.#current = this.#best()
+    if (this.#current === node) this.#current = this.#sorted()[0]!
   }
 
   /** The client has moved to another cluster. */
   forgetCluster(): void {
     this.#leaderId = null
-    this.#leader = null
+    this.leader = null
     this.#term = 0
     this.#listedAt = 0
-    this.#memberCount = null
+    this.memberCount = null
     for (const node of this.named) node.id = null
     this.#forget((node) => !node.given)
   }
@@ -126,7 +114,7 @@ export class Roster {
     this.#leaderId = id === '' ? null : id
     this.#findLeader()
     // It was elected, so it is well again.
-    if (this.#leader !== null) this.#leader.failure = 0
+    if (this.leader !== null) this.leader.failure = 0
   }
 
   /**
@@ -137,7 +125,7 @@ export class Roster {
     const isCurrent = appliedIndex >= this.#listedAt
     if (isCurrent) {
       this.#listedAt = appliedIndex
-      this.#memberCount = members.length
+      this.memberCount = members.length
     }
     // After a restore, the index may stay lower for good. Nodes that fail are dropped even then.
     const isGone = ({ id, given, failure }: KnownNode) =>
@@ -165,11 +153,6 @@ export class Roster {
     }
   }
 
-  /** True if requests go to this node because it leads. */
-  isLeader(node: KnownNode): boolean {
-    return node === this.#leader
-  }
-
   /** True if another node is known to lead. */
   isReplaced(node: KnownNode): boolean {
     return this.#leaderId !== null && node.id !== this.#leaderId
@@ -177,42 +160,36 @@ export class Roster {
 
   /** The nodes from the user, without the leader. */
   get followers(): readonly KnownNode[] {
-    return this.named.filter((node) => node !== this.#leader)
+    return this.named.filter((node) => node !== this.leader)
   }
 
   /** Nodes that may lead: the address that the user has given is not the one that they tell. */
   get unnamed(): readonly KnownNode[] {
-    if (this.#leader !== null || this.#leaderId === null) return []
+    if (this.leader !== null || this.#leaderId === null) return []
     return this.named.filter(({ id, failure }) => id === null && failure === 0)
   }
 
   #findLeader(): void {
     const leader = this.named.find(({ id }) => id !== null && id === this.#leaderId)
-    this.#leader = this.named.length > 1 ? (leader ?? null) : null
+    this.leader = this.named.length > 1 ? (leader ?? null) : null
   }
 
-  #best(rankInCall: (node: KnownNode) => number[] = () => []): KnownNode {
-    const rank = (node: KnownNode): number[] => [
-      ...rankInCall(node),
-      node.failure,
-      node.given ? 0 : 1,
-      node.id !== null && node.id === this.#leaderId ? 0 : 1,
-    ]
-    return this.nodes.reduce((best, node) => (isLess(rank(node), rank(best)) ? node : best))
+  #sorted(): KnownNode[] {
+    const leads = ({ id }: KnownNode): number => Number(id !== null && id === this.#leaderId)
+    return this.nodes.toSorted(
+      (one, other) =>
+        one.failure - other.failure ||
+        Number(other.given) - Number(one.given) ||
+        leads(other) - leads(one),
+    )
   }
 
   #forget(which: (node: KnownNode) => boolean): void {
     for (const node of this.nodes.filter(which)) {
       this.nodes.splice(this.nodes.indexOf(node), 1)
-      if (this.#current === node) this.#current = this.#best()
+      if (this.#current === node) this.#current = this.#sorted()[0]!
     }
   }
-}
-
-/** Compares two lists of equal length, item by item. */
-function isLess(left: readonly number[], right: readonly number[]): boolean {
-  const place = left.findIndex((value, at) => value !== right[at])
-  return place !== -1 && left[place]! < right[place]!
 }
 
 function newNode(url: string, given: boolean, id: string | null): KnownNode {

@@ -4,7 +4,6 @@
 // After each wait, the span removes its timers and listeners. So nothing remains after the call.
 
 import type { Outages } from './outages.ts'
-import { PolledSignal } from './polled-signal.ts'
 import type { Clock } from './ports.ts'
 
 export class Span {
@@ -137,14 +136,19 @@ class Callbacks extends Set<() => void> {
   }
 }
 
+/** A signal that takes no listeners. */
+export interface Polled {
+  poll(callback: () => void): () => void
+}
+
 const callbacksOf = new WeakMap<AbortSignal, Callbacks>()
 
 /**
  * Adds one listener to a signal, even if many calls share the signal. Thousands of listeners are
  * slow. The function that it returns removes the callback.
  */
-export function onAbort(signal: AbortSignal, callback: () => void): () => void {
-  if (signal instanceof PolledSignal) return signal.poll(callback)
+export function onAbort(signal: AbortSignal | Polled, callback: () => void): () => void {
+  if ('poll' in signal) return signal.poll(callback)
   const callbacks = callbacksOf.get(signal) ?? new Callbacks()
   callbacksOf.set(signal, callbacks)
   if (callbacks.size === 0) signal.addEventListener('abort', callbacks)

@@ -37,7 +37,7 @@ export async function* streamsOf<Item>(
         if (item.members) caller.discovery.told(item.members.list, item.members.appliedIndex)
         // A stale node sends these two as well, and then ends the stream.
         else if (item.name !== START_EVENT && tries.last !== null) {
-          tries.beginAnew()
+          tries.attempts = []
           caller.outages.succeeded(tries, 'read')
         }
         yield parsed
@@ -45,7 +45,7 @@ export async function* streamsOf<Item>(
       throw new Error('the stream ended')
     } catch (error) {
       span.throwIfAborted()
-      caller.failed(tries, error)
+      caller.broke(tries, error)
     }
   }
 

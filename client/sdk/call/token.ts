@@ -1,12 +1,17 @@
 // The token of a client. A function is asked before the first request, and again after a refusal.
 
+import type { SekaliError } from '../../errors.ts'
+import { PROCESS } from './host.ts'
 import type { Ports } from './ports.ts'
 import { orAborted } from './span.ts'
+import type { Attempt } from './tries.ts'
 
 export type TokenSource = string | (() => string | Promise<string>)
 
 /** Later refusals of one call ask the function at most this often. */
 const ASK_AGAIN_MS = 1_000
+/** For so long, the same refusal needs no second opinion. */
+const AGREED_MS = 1_000
 /** What a header can carry. */
 const TOKEN = /^[!-~]+$/
 
@@ -21,6 +26,7 @@ export class Token {
   readonly #warn: (text: string) => void
   #asking: Promise<void> | null = null
   #askedMs = Number.NEGATIVE_INFINITY
+  #agreed: { readonly attempt: Attempt; readonly untilMs: number } | null = null
 
   constructor(source: TokenSource | undefined, ports: Ports, warn: (text: string) => void) {
     this.#warn = warn
@@ -52,21 +58,32 @@ export class Token {
 
   /** Requests at the same time share one call of the function, unless it hangs. */
   #askOnce(): Promise<void> {
-    if (this.#ports.isolatesCalls) return this.#ask()
-    if (this.#asking === null || this.#isAskedLongAgo) {
-      const asking = this.#ask().finally(() => {
-        if (this.#asking === asking) this.#asking = null
-      })
-      this.#asking = asking
-    }
-    return this.#asking
+    if (this.#asking !== null && !this.#isAskedLongAgo) return this.#asking
+    const asking = this.#ask().finally(() => {
+      if (this.#asking === asking) this.#asking = null
+    })
+    this.#asking = (this.#ports.host ?? PROCESS).shared(asking)
+    return asking
   }
 
-  /** Returns false if there is no function to ask. */
-  noteRefusal(refused: string | undefined, isFirstOfCall: boolean): boolean {
-    if (typeof this.#source !== 'function') return false
-    if (refused === this.value && (isFirstOfCall || this.#isAskedLongAgo)) this.isDue = true
-    return true
+  noteRefusal(
+    refused: string | undefined,
+    { code, message }: SekaliError,
+    isFirstOfCall: boolean,
+  ): NonNullable<Attempt['refusal']> {
+    if (typeof this.#source === 'function') {
+      if (refused === this.value && (isFirstOfCall || this.#isAskedLongAgo)) this.isDue = true
+      if (isFirstOfCall || (this.isStandIn && code === 'unauthenticated')) return 'awaitsToken'
+    }
+    if (this.#agreed === null || this.#ports.monotonicMs() >= this.#agreed.untilMs) return 'new'
+    const { token, cause } = this.#agreed.attempt
+    return token === refused && (cause as Error).message === message ? 'agreed' : 'new'
+  }
+
+  /** For a refusal that has ended its call. */
+  noteAgreed(attempt: Attempt): void {
+    if (attempt.refusal !== 'new') return
+    this.#agreed = { attempt, untilMs: this.#ports.monotonicMs() + AGREED_MS }
   }
 
   get #isAskedLongAgo(): boolean {

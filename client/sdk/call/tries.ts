@@ -1,22 +1,13 @@
-// What the client knows about the tries of one call so far.
+// The failed attempts of one call, and the error that follows from them. Only caller.ts adds to them.
 //
-// It remembers whether a try without an answer may have had an effect. The client says "certainly not
-// stored" only if this is true for every try.
+// The client says "certainly not stored" only if that is true for every attempt.
 
 import { SekaliError } from '../../errors.ts'
 import { failureText } from '../platform/transport.ts'
-import { meaningOf } from './failures.ts'
 import type { KnownNode } from './roster.ts'
 
-/** A response that is not sekali's, as from a proxy or a wrong address. */
-export class ForeignResponse extends Error {
-  readonly status: number
-
-  constructor(status: number) {
-    super(`${status} from what is no node`)
-    this.status = status
-  }
-}
+/** A call without a deadline may fail for days. Beyond this, it forgets the older half. */
+const ATTEMPTS_MAX = 256
 
 /** A try that failed and will be repeated. */
 export interface Retry {
@@ -31,117 +22,116 @@ export interface Retry {
   readonly cause?: unknown
 }
 
-interface FailedTry extends Omit<Retry, 'pauseMs'> {
-  /** The last earlier try that has failed for another reason. */
-  readonly before: Pick<Retry, 'url' | 'reason'> | undefined
-}
-
-/** The refusals of the client that one call has met (refusals.ts). */
-export interface Tally {
+export interface Attempt {
+  readonly node: KnownNode
+  /**
+   * `lost`: no response, and no timeout. `proxy`: a response that is not sekali's. `foreign`: one of another
+   * cluster. `outdated`: only the identity or session was refused. For the others, see failures.ts.
+   */
+  readonly outcome: 'timeout' | 'lost' | 'proxy' | 'foreign' | 'outdated' | 'refused' | 'outage'
+  readonly cause: unknown
+  /** True if it may have had an effect. */
+  readonly open: boolean
+  readonly length: 'short' | 'full' | 'cut'
+  readonly bodyLength: number
   readonly token: string | undefined
-  /** True if the call was refused with an earlier token, too. */
-  readonly isSecond: boolean
-  readonly nodes: Set<KnownNode>
-  /** Since a node has last let the client in. */
-  count: number
-  error: SekaliError
+  /** A Retry-After holds only for its node and its call. */
+  readonly barredUntilMs?: number
+  /** Of a proxy. */
+  readonly status?: number
+  /** Of the other cluster. */
+  readonly identity?: string | null
+  /** `awaitsToken`: a new token may be on its way. `agreed`: the nodes have just agreed on the same refusal. */
+  readonly refusal?: 'awaitsToken' | 'agreed' | 'new'
 }
 
 export class Tries {
+  /** The oldest first. A stream that works again empties them. */
+  attempts: readonly Attempt[] = []
   /** The node that was asked last. */
   node: KnownNode | null = null
   /** True from when a request that writes is sent until its answer comes. */
   isWriting = false
-  /** True if a failed try may have had an effect. */
-  open = false
-  /** The failures that lengthen the pause before the next try. */
-  failures = 0
-  timeouts = 0
-  /** How often the time limit of a try has doubled. */
-  doublings = 0
-  /** Short tries that have timed out since the last response (retry.ts). */
-  shortTries = 0
-  last: FailedTry | null = null
-  /** The last failure of each node, the latest last. A Retry-After holds only for its node and its call. */
-  readonly failed = new Map<
-    KnownNode,
-    { readonly barredUntilMs: number; readonly cause: unknown }
-  >()
-  refusals: Tally | null = null
 
-  get hasTimedOut(): boolean {
-    return isTimeout(this.last?.cause)
+  /** True if a failed attempt may have had an effect. */
+  get open(): boolean {
+    return this.attempts.some(({ open }) => open)
   }
 
-  /** True if a node has let this client in, and has failed for another reason. */
-  get wasAdmitted(): boolean {
-    return [...this.failed.values()].some(
-      ({ cause }) => cause instanceof SekaliError && meaningOf(cause) !== 'refused',
-    )
+  get last(): Attempt | null {
+    return this.attempts.at(-1) ?? null
   }
 
-  noteFailure(cause: unknown, open: boolean, barredUntilMs: number): void {
-    const node = this.node!
-    const reason =
-      cause instanceof SekaliError ? `${cause.code}: ${cause.message}` : failureText(cause)
-    const { last } = this
-    const before =
-      last && last.reason !== reason ? { url: last.url, reason: last.reason } : last?.before
-    this.last = { url: node.url, reason, open, cause, before }
-    this.isWriting = false
-    this.open ||= open
-    if (isTimeout(cause)) this.timeouts += 1
-    this.failed.delete(node)
-    this.failed.set(node, { barredUntilMs, cause })
+  get timeouts(): number {
+    return this.attempts.filter(({ outcome }) => outcome === 'timeout').length
   }
 
-  /** A stream works again, so its next failure is a first one. */
-  beginAnew(): void {
-    this.failures = 0
-    this.timeouts = 0
-    this.doublings = 0
-    this.shortTries = 0
-    this.last = null
-    this.refusals = null
-    this.failed.clear()
+  add(attempt: Attempt): void {
+    this.attempts = [...this.attempts, attempt]
+    if (this.attempts.length <= ATTEMPTS_MAX) return
+    const open = this.attempts.find((one) => one.open)
+    this.attempts = this.attempts.filter((one, at) => one === open || at > ATTEMPTS_MAX / 2)
   }
 
   /** The error if the call ends now. `open`: earlier calls may have had an effect. */
   givenUp(open = false): SekaliError {
-    const isOpen = open || this.open || this.isWriting
-    if (isOpen) return outcomeUnknown(this.last?.cause)
-    return (this.wasAdmitted ? null : this.refusals?.error) ?? notStored(this.last)
+    return givenUp(this.attempts, open || this.isWriting)
   }
 }
 
-export function isTimeout(cause: unknown): boolean {
-  return cause instanceof Error && cause.name === 'TimeoutError'
+/** The last attempt at each node, the latest last. */
+export function latestByNode(attempts: readonly Attempt[]): Map<KnownNode, Attempt> {
+  const latest = new Map<KnownNode, Attempt>()
+  for (const attempt of attempts) {
+    latest.delete(attempt.node)
+    latest.set(attempt.node, attempt)
+  }
+  return latest
 }
 
-/** The error for a call without any effect. `last`: the last try, perhaps of another call. */
-export function notStored(last: FailedTry | null): SekaliError {
-  if (last === null || last.open) {
+export function givenUp(attempts: readonly Attempt[], isOpen = false): SekaliError {
+  const last = attempts.at(-1)
+  if (isOpen || attempts.some(({ open }) => open)) return outcomeUnknown(last?.cause)
+  const wasAdmitted = [...latestByNode(attempts).values()].some((one) => one.outcome === 'outage')
+  const refused = attempts.findLast((one) => one.outcome === 'refused' && one.token === last!.token)
+  return refused && !wasAdmitted ? (refused.cause as SekaliError) : notStored(attempts)
+}
+
+/** The error for a call without any effect. The attempts may be those of another call, for which it has waited. */
+export function notStored(attempts: readonly Attempt[]): SekaliError {
+  // The status of a proxy says more than an attempt that the deadline has cut short.
+  const telling = attempts.filter(({ outcome, length }, at) =>
+    outcome === 'timeout' && length === 'cut'
+      ? attempts[at - 1]?.outcome !== 'proxy'
+      : outcome !== 'outdated',
+  )
+  const last = telling.at(-1)
+  if (last === undefined || last.open) {
     return new SekaliError('unreachable', 'no node could be asked in time')
   }
-  const { url, reason, cause, before } = last
+  const { cause, status } = last
   if (cause instanceof SekaliError) return cause
-  const proxy = cause instanceof ForeignResponse && { status: cause.status, isAlways: !before }
+  const text = `no node answered; last ${textOf(last)}`
+  if (status === undefined) return new SekaliError('unreachable', text, {}, { cause })
   // A wrong address among the nodes would otherwise hide why the right ones have failed.
-  const earlier = proxy && before ? `; before, ${before.url}: ${before.reason}` : ''
-  return new SekaliError(
-    'unreachable',
-    `no node answered; last ${url}: ${reason}${earlier}`,
-    proxy ? { proxy } : {},
-    { cause },
-  )
+  const other = telling.findLast((attempt) => attempt.status !== status)
+  const proxy = { status, isAlways: other === undefined }
+  const earlier = other === undefined ? '' : `; before, ${textOf(other)}`
+  return new SekaliError('unreachable', text + earlier, { proxy }, { cause })
 }
 
 export function outcomeUnknown(cause: unknown): SekaliError {
   const last = cause === undefined ? '' : `; the last try: ${failureText(cause)}`
-  return new SekaliError(
-    'outcome_unknown',
-    `the events may or may not be stored${last}`,
-    {},
-    { cause },
-  )
+  const text = `the events may or may not be stored${last}`
+  return new SekaliError('outcome_unknown', text, {}, { cause })
+}
+
+export const textOf = (attempt: Attempt): string => `${attempt.node.url}: ${reasonOf(attempt)}`
+
+export function reasonOf({ cause }: Attempt): string {
+  return cause instanceof SekaliError ? `${cause.code}: ${cause.message}` : failureText(cause)
+}
+
+export function isTimeout(cause: unknown): boolean {
+  return cause instanceof Error && cause.name === 'TimeoutError'
 }

@@ -4,15 +4,17 @@ import { IF_IDENTITY, SESSION } from '../../contract/api/preconditions.ts'
 import type { SekaliError } from '../../errors.ts'
 import type { HttpAnswer, HttpRequest } from '../platform/transport.ts'
 import { mayBeFromNode } from './failures.ts'
-import { Identity, type IdentityOptions } from './identity.ts'
+import { PROCESS } from './host.ts'
+import { Identity } from './identity.ts'
 import type { Ports } from './ports.ts'
 import type { KnownNode } from './roster.ts'
 import { Session } from './session.ts'
 import { Span } from './span.ts'
 import { Token, type TokenSource } from './token.ts'
 
-interface WireOptions extends Omit<IdentityOptions, 'probe' | 'ports'> {
-  readonly token: TokenSource | undefined
+interface WireOptions {
+  readonly warn: (text: string) => void
+  readonly token?: TokenSource | undefined
   /** Ends what the client asks in the background. */
   readonly closing: AbortSignal
 }
@@ -30,20 +32,17 @@ export class Wire {
   readonly #session: Session
   readonly #closing: AbortSignal
 
-  constructor(ports: Ports, { token, closing, onMove, ...options }: WireOptions) {
+  constructor(ports: Ports, { token, closing, warn }: WireOptions) {
     this.#ports = ports
     this.#session = new Session(ports)
     this.#closing = closing
-    this.token = new Token(token, ports, options.warn)
-    this.identity = new Identity({
-      ...options,
-      ports,
-      probe: (node, ms) => this.#probe(node, ms),
-      onMove: () => {
-        this.#session.beginAnew()
-        onMove()
-      },
-    })
+    this.token = new Token(token, ports, warn)
+    this.identity = new Identity(ports.host ?? PROCESS, warn)
+  }
+
+  moveTo(identity: string | null): void {
+    this.#session.beginAnew()
+    this.identity.moveTo(identity)
   }
 
   send(
@@ -88,18 +87,15 @@ export class Wire {
   }
 
   /** Sends GET /cluster, once. Resolves with null unless a node of this cluster responds in time. */
-  async askCluster(node: KnownNode, ms: number, span?: Span): Promise<HttpAnswer | null> {
-    const answer = await this.#probe(node, ms, span)
-    return answer === null || this.identity.isForeign(answer) ? null : answer
-  }
-
-  #probe(
+  async askCluster(
     node: KnownNode,
     ms: number,
     span = new Span(this.#ports, undefined, [this.#closing]),
   ): Promise<HttpAnswer | null> {
-    const request = { method: 'GET', path: '/cluster', body: null } as const
-    return span.within(ms, (signal) => this.send(node, { ...request, signal })).catch(() => null)
+    const ask = (signal: AbortSignal) =>
+      this.send(node, { method: 'GET', path: '/cluster', body: null, signal })
+    const answer = await span.within(ms, ask).catch(() => null)
+    return answer === null || this.identity.isForeign(answer) ? null : answer
   }
 }
 

@@ -126,7 +126,7 @@ export class LockKeeper {
       const { mode, token, ttl_ms } = await this.#inLine(request, waitMs, line)
       line.mayHold = true
       const { tenure } = connection
-      const leases = connection.ports.isolatesCalls ? leasesAt(connection) : this.#shared
+      const leases = connection.host.shared(this.#shared) ?? leasesAt(connection)
       const held = { token, name: resource, lost: new AbortController(), tenure, names, leases }
       await leases.begin(held, ttl_ms, passedMs)
       for (const other of this.#isolated) if (other.areOver) this.#isolated.delete(other)

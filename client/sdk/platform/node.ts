@@ -23,8 +23,6 @@ import {
 
 export { jobScope, nextTurn, noteFailure, runningJob } from './node-jobs.ts'
 
-export const isolatesCalls: boolean = false
-
 const CONNECTIONS_PER_NODE = 16
 /** Half the time of a first try. So a new client does not wait long for a machine that is down. */
 const CONNECT_MS_MAX = 1_500

@@ -10,12 +10,6 @@ import {
   type TransportOptions,
 } from './transport.ts'
 
-const runtime = globalThis as { navigator?: { userAgent?: string }; EdgeRuntime?: unknown }
-
-/** True in workerd and in Vercel's edge runtime. See `Ports`. */
-export const isolatesCalls: boolean =
-  runtime.navigator?.userAgent === 'Cloudflare-Workers' || runtime.EdgeRuntime !== undefined
-
 export class HttpTransport implements Transport {
   readonly #token: string | undefined
 

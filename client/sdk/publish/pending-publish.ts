@@ -92,7 +92,7 @@ export class PendingPublish {
   gaveUp(ahead: Tries | null): void {
     // A try that still waits for its connection will be sent for the other calls.
     this.#isOpen ||= this.request?.goesOn() === true && this.#tries!.last === this.#failureBefore
-    this.reject(this.#tries?.givenUp(this.#isOpen) ?? notStored(ahead?.last ?? null))
+    this.reject(this.#tries?.givenUp(this.#isOpen) ?? notStored(ahead?.attempts ?? []))
   }
 
   /** Ends the call with this error, unchanged. */

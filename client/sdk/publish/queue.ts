@@ -9,12 +9,12 @@ import type { EncodedEvent } from '../base/encode.ts'
 import type { Published } from '../base/outcome.ts'
 import type { Connection } from '../call/connection.ts'
 import { isElsewhere } from '../call/failures.ts'
+import type { Turns } from '../call/host.ts'
 import type { Span } from '../call/span.ts'
 import type { Keeper, KeeperOptions, Routes, ShardMap } from './keeper.ts'
 import type { PendingPublish } from './pending-publish.ts'
 import { type Condition, type FailedPart, PublishCall, type Terms } from './publish-call.ts'
 import { Sender } from './sender.ts'
-import { Turns } from './turns.ts'
 
 interface Shards extends Pick<Routes, 'map' | 'forget'> {
   readonly all: readonly { readonly connection: Connection }[]
@@ -52,9 +52,8 @@ export class PublishQueue {
   #keepOrder(): void {
     this.#isOrdered = true
     for (const sender of this.#senders) sender.isOrdered = true
-    if (!this.#connection.ports.isolatesCalls) return
     const all = this.#shards?.all ?? [{ connection: this.#connection }]
-    this.#turns = new Turns(this.#connection.ports, () => {
+    this.#turns = this.#connection.host.turns(() => {
       for (const { connection } of all) connection.caller.fence()
     })
   }

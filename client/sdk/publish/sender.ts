@@ -45,7 +45,7 @@ export class Sender {
   /** True if events are stored in the order of the calls. */
   isOrdered = false
   resends: Resends | null = null
-  readonly #connection: Pick<Connection, 'caller' | 'ports'>
+  readonly #connection: Pick<Connection, 'caller' | 'ports' | 'host'>
   /** The calls that have not ended, in their order. */
   #queue = new Set<PendingPublish>()
   #onTheirWay = 0
@@ -60,14 +60,14 @@ export class Sender {
   /** For several calls together. It shrinks after timeouts, and doubles with each answer in time. */
   #linkBytesMax = Number.POSITIVE_INFINITY
 
-  constructor(connection: Pick<Connection, 'caller' | 'ports'>) {
+  constructor(connection: Pick<Connection, 'caller' | 'ports' | 'host'>) {
     this.#connection = connection
   }
 
   send(given: Publish): void {
     const publish = this.#begin(given)
-    if (this.#connection.ports.isolatesCalls) {
-      void this.#sendAlone(publish) // turns.ts keeps the order.
+    if (this.#connection.host.shared(this.#queue) === null) {
+      void this.#sendAlone(publish) // The host's turns keep the order.
       return
     }
     // Each lock needs requests of its own, so many holders would wait for each other.
@@ -244,7 +244,10 @@ export class Sender {
   /** A request goes on as long as any of its calls waits. */
   #spanFor(publishes: readonly PendingPublish[]): Span {
     const deadlineMs = Math.max(...publishes.map(({ given }) => given.span.leftMs()))
-    const span = new Span(this.#connection.ports, deadlineMs)
+    const { caller, ports } = this.#connection
+    // The token of a lock must not follow the client to another cluster.
+    const tenure = publishes[0]!.given.ifHeld === undefined ? undefined : caller.identity.tenure
+    const span = new Span(ports, deadlineMs, [tenure])
     span.outages = publishes[0]!.given.span.outages
     span.outlastsRefusals = publishes[0]!.given.span.outlastsRefusals
     let waiting = publishes.length

@@ -48,14 +48,14 @@ export class ShardList {
     if (this.#map !== null) return this.#map
     const span = time instanceof Span ? time : this.#connection.span(time)
     const learning = this.#learning ?? this.#learn(span)
-    if (!this.#connection.ports.isolatesCalls) this.#learning = learning
+    this.#learning = this.#connection.host.shared(learning)
     learning.waiting += 1
     try {
       this.#map = await span.wait(learning.map)
       return this.#map
     } catch (error) {
       span.throwIfAborted()
-      throw isTimeout(error) ? notStored(learning.tries.last) : error
+      throw isTimeout(error) ? notStored(learning.tries.attempts) : error
     } finally {
       learning.waiting -= 1
       if (learning.waiting === 0) {

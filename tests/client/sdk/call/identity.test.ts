@@ -91,6 +91,16 @@ describe('a node of another cluster', () => {
   })
 })
 
+test('calls with short deadlines reach a new cluster, although the discovered addresses hang', async () => {
+  const { world, sekali, replace, publishedAt } = await scene({ nodes: A })
+  replace(A)
+  for (const url of [B, C]) world.script(url, 'hangs')
+
+  for (let call = 0; call < 4; call += 1) await publishedAt(2_000).catch(() => {})
+
+  expect(sekali.history).toBe('y')
+})
+
 describe.each([[[A]], [[A, B, C]]])('when %j lead to a new cluster', (nodes) => {
   test('the next call goes there, with one warning', async () => {
     const { world, sekali, warnings, replace, publishedAt } = await scene({ nodes })
@@ -101,6 +111,15 @@ describe.each([[[A]], [[A, B, C]]])('when %j lead to a new cluster', (nodes) => 
     expect(world.nowMs).toBeLessThan(1_000)
     expect(sekali.history).toBe('y')
     expect(warnings).toEqual([expect.stringMatching(/^the client finds another cluster/)])
+  })
+
+  test('a call for one node goes there, too', async () => {
+    const { world, sekali, replace } = await scene({ nodes })
+    replace(A, B, C)
+    world.script(A, { code: 'not_found' })
+
+    expect(await world.failure(sekali.stats(A))).toMatchObject({ code: 'not_found' })
+    expect(sekali.history).toBe('y')
   })
 
   test('a lock is lost, and its token is never sent there', async () => {

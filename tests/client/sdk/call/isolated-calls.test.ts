@@ -2,6 +2,7 @@
 
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { expect, test } from 'vitest'
+import { adapted } from '../../../../client/sdk/edge/adapter.ts'
 import { LockWorld } from '../locks/lock-world.ts'
 import { A, B, C, eventNumber, hang } from '../world.ts'
 import { watchKnownNodes } from './known-nodes.ts'
@@ -14,8 +15,8 @@ function scene(options = {}) {
   const current = new AsyncLocalStorage()
   const { after, transport: network } = world.ports()
   const warnings = []
-  const sekali = world.client({ onWarning: (text) => warnings.push(text), ...options }, () => 0.2, {
-    isolatesCalls: true,
+  const own = {
+    ...world.ports(() => 0.2),
     after(ms, callback) {
       const owner = current.getStore()
       return after(ms, () => owner?.hasEnded || current.run(owner, callback))
@@ -25,7 +26,13 @@ function scene(options = {}) {
       request: (url, sent) =>
         network.request(url, sent).finally(() => current.getStore()?.hasEnded && never()),
     },
-  })
+  }
+  const ports = adapted(own, true)
+  const sekali = world.client(
+    { onWarning: (text) => warnings.push(text), ...options },
+    () => 0.2,
+    ports,
+  )
   const request = async (work) => {
     const owner = { hasEnded: false }
     current.run(owner, work)
@@ -111,20 +118,21 @@ test('a lock is renewed as long as its own request runs', async () => {
   expect(lock.signal.aborted).toBe(false)
 })
 
-test('the client moves to another cluster, although its first check has vanished', async () => {
+test('the client moves to another cluster without the token of its lock, although a call has vanished', async () => {
   const { world, sekali, network, request } = scene()
   for (const url of [A, B]) world.identities.set(url, 'x')
   const lock = await world.drive(sekali.lock('old'))
   for (const url of [A, B]) world.identities.set(url, 'y')
   const { transport } = world.ports()
-  network.request = (url, sent) =>
-    sent.path.startsWith('/cluster') ? never() : transport.request(url, sent)
+  network.request = never
   const first = await request(() => sekali.publish(eventNumber(0)))
   first.end()
   network.request = transport.request
 
-  await world.drive(sekali.publish(eventNumber(1)))
+  const error = await world.failure(sekali.publish(eventNumber(1), { ifHeld: lock }))
 
+  expect(error).toMatchObject({ code: 'not_held' })
+  expect(world.published).toEqual([])
   expect(lock.signal.aborted).toBe(true)
 })
 

@@ -1,25 +1,28 @@
-// Retry policy, without a clock.
+// What the table of histories cannot show.
 
 import { describe, expect, test } from 'vitest'
-import { parseRetryAfter, pauseBeforeTry } from '../../../../client/sdk/call/retry.ts'
+import { Caller } from '../../../../client/sdk/call/caller.ts'
+import { parseRetryAfter } from '../../../../client/sdk/call/retry.ts'
+import { Roster } from '../../../../client/sdk/call/roster.ts'
+import { Span } from '../../../../client/sdk/call/span.ts'
+import { Tries } from '../../../../client/sdk/call/tries.ts'
+import { A, World } from '../world.ts'
 
-describe('the pause before the next try', () => {
-  test('lies anywhere below a bound that doubles up to its cap', () => {
-    const longest = () => 1
+test('a call that fails for hours keeps a bounded history, and still knows of its lost attempt', async () => {
+  const world = new World()
+  world.script(A, 'losesConnection', 'refusesConnection')
+  const ports = world.ports(() => 0.5)
+  const options = { tryMs: 3_000, warn() {}, closing: new AbortController().signal }
+  const caller = new Caller(new Roster([A], ports.random), ports, options)
+  const call = { method: 'POST', path: '/publish', writes: true, read: () => 1 } as const
+  const tries = new Tries()
 
-    const bounds = [0, 1, 2, 3, 4, 5, 6, 7, 5_000].map((failures) =>
-      pauseBeforeTry(failures, 0, longest),
-    )
+  const error = await world.failure(caller.call(call, new Span(ports, 600_000), tries))
 
-    expect(bounds).toEqual([0, 50, 100, 200, 400, 800, 1_600, 2_000, 2_000])
-    expect(pauseBeforeTry(4, 0, () => 0)).toBe(0)
-    expect(pauseBeforeTry(4, 0, () => 0.25)).toBe(100)
-  })
-
-  test('is never shorter than the server asked for, and differs between clients even then', () => {
-    expect(pauseBeforeTry(1, 1_500, () => 0)).toBe(1_500)
-    expect(pauseBeforeTry(1, 1_500, () => 0.5)).toBe(1_525)
-  })
+  expect(error).toMatchObject({ code: 'outcome_unknown' })
+  expect(world.asked.length).toBeGreaterThan(600)
+  expect(tries.attempts.length).toBeLessThanOrEqual(256)
+  expect(world.asked.at(-1)!.atMs - world.asked.at(-501)!.atMs).toBe(500 * 1_000)
 })
 
 describe('Retry-After', () => {

@@ -56,24 +56,6 @@ describe('the next node', () => {
 
     expect(roster.pick().url).toBe(B)
   })
-
-  test('of one call is one that it has not asked, whatever other calls have done there', () => {
-    const roster = fresh(A, B, C)
-    const failed = new Map([[roster.pick(), { barredUntilMs: 0 }]])
-
-    expect([roster.pick().url, roster.pick(false, failed).url]).toEqual([A, B])
-  })
-
-  test('of one call is a barred one only while all are, and then the first to be free', () => {
-    const roster = fresh(A, B)
-    const failed = new Map([
-      [roster.nodes[0]!, { barredUntilMs: 2_000 }],
-      [roster.nodes[1]!, { barredUntilMs: 1_000 }],
-    ])
-
-    expect(roster.pick(false, failed, 0).url).toBe(B)
-    expect(roster.pick(false, failed, 2_000).url).toBe(A)
-  })
 })
 
 describe('the leader', () => {

@@ -290,6 +290,17 @@ describe('time', () => {
     expect(world.asked.slice(1).map(({ atMs }) => atMs / 1_000)).toEqual(seconds)
   })
 
+  test('a publish whose deadline is shorter than a try leaves a node that hangs to the next one', async () => {
+    const world = new World()
+    world.script(A, 'hangs')
+    const sekali = world.client({ deadlineMs: 1_000 })
+
+    await world.failure(sekali.publish(EVENT))
+    await world.drive(sekali.publish(EVENT))
+
+    expect(world.asked.map(({ url }) => url)).toEqual([A, B])
+  })
+
   test('pauses grow, with full jitter', async () => {
     const world = new World()
     world.script(A, 'refusesConnection')

@@ -1,11 +1,12 @@
-// Keeps the order of publishes that share no requests (`isolatesCalls` in call/ports.ts): each call begins
+// Keeps the order of publishes that share no requests: each call begins
 // when all earlier ones have ended or vanished.
 
-import { PolledSignal } from '../call/polled-signal.ts'
+import type { Turns } from '../call/host.ts'
 import type { Ports } from '../call/ports.ts'
-import { type Pulse, Pulses } from '../call/pulses.ts'
 import type { Span } from '../call/span.ts'
 import { outcomeUnknown } from '../call/tries.ts'
+import { PolledSignal } from './polled-signal.ts'
+import { type Pulse, Pulses } from './pulses.ts'
 
 interface Turn {
   readonly pulse: Pulse
@@ -13,13 +14,12 @@ interface Turn {
   previous: Turn | null
 }
 
-export class Turns {
+export class PulsedTurns implements Turns {
   readonly #ports: Ports
   readonly #pulses: Pulses
   readonly #fence: () => void
   #last: Turn | null = null
 
-  /** After `fence`, no request so far takes effect after a later one. */
   constructor(ports: Ports, fence: () => void) {
     this.#ports = ports
     this.#pulses = new Pulses(ports)

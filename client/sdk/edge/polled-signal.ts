@@ -1,20 +1,14 @@
-// A signal that the calls of several requests can share (`isolatesCalls` in ports.ts).
+// A signal that the calls of several requests can share.
 //
 // A listener of an AbortSignal would run in the request that aborts it, and older releases of workerd let
 // no other request read the signal at all. So this one is only data, and each listener has its own timer.
 
-import type { Clock, Ports } from './ports.ts'
+import type { Clock } from '../call/ports.ts'
+import type { Polled } from '../call/span.ts'
 
 const POLL_MS = 250
 
-/** For a signal that lives as long as the client. Listen to it only with `onAbort`. */
-export function sharedController(ports: Ports): AbortController {
-  if (!ports.isolatesCalls) return new AbortController()
-  const signal = new PolledSignal(ports)
-  return { signal, abort: (reason) => signal.abort(reason) }
-}
-
-export class PolledSignal extends EventTarget implements AbortSignal {
+export class PolledSignal extends EventTarget implements AbortSignal, Polled {
   aborted = false
   reason: unknown
   onabort = null
@@ -35,7 +29,6 @@ export class PolledSignal extends EventTarget implements AbortSignal {
     if (this.aborted) throw this.reason
   }
 
-  /** Calls back soon after the abort. The function that it returns cancels this. */
   poll(callback: () => void): () => void {
     const look = (): void => {
       if (this.aborted) callback()

@@ -1,11 +1,11 @@
-// Lets a call wait for calls of other requests (`isolatesCalls` in ports.ts).
+// Lets a call wait for calls of other requests.
 //
 // When a request ends or is cancelled, its calls vanish: no promise settles, and no `finally` runs. So each
 // call shows with a timer of its own that it still runs. Missed beats are counted, not timed, because all
 // timers are late after the program has stood still.
 
-import type { Clock } from './ports.ts'
-import { Span } from './span.ts'
+import type { Clock } from '../call/ports.ts'
+import { Span } from '../call/span.ts'
 
 const BEAT_MS = 250
 const MISSED_BEATS_MAX = 6
