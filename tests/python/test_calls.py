@@ -5,11 +5,13 @@ import json
 import math
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext
 
 import httpx
 import pytest
 import sekali
+from sekali._attempts import Attempts
 from sekali._cluster import Cluster
 from sekali._lease import Lock, stopwatch
 from sekali._models import STORED_FIELDS
@@ -176,15 +178,14 @@ def test_a_function_that_blocks_does_not_outlast_the_timeout():
     thaw.set()
 
 
-@pytest.mark.parametrize(
-    ("timeout", "size", "longest"), [(math.inf, 1, 6), (math.inf, 40_000, 24), (999, 1, 24)]
-)
-def test_small_attempts_without_a_deadline_double_only_once(timeout, size, longest):
-    world = World(*[httpx.ReadTimeout] * 9, ok())
+def test_a_call_that_fails_for_hours_keeps_a_bounded_history_and_knows_of_its_lost_attempt():
+    world, attempts = World(httpx.ReadError, httpx.ConnectError, nodes=NODES[:1]), Attempts()
 
-    run(world.cluster.call("POST /publish", b"x" * size, span=Span(timeout)))
+    with pytest.raises(sekali.OutcomeUnknown):
+        run(world.cluster.call("POST /publish", {}, span=Span(600), attempts=attempts))
 
-    assert max(each.extensions["timeout"]["read"] for each in world.requests) == longest
+    assert 600 < len(world.requests) < 610
+    assert len(attempts.failed) <= 256
 
 
 def test_after_an_outage_one_address_moves_to_a_restored_cluster_with_short_pauses():
@@ -279,6 +280,29 @@ def test_a_hedge_begins_at_the_next_address_of_a_name():
     run(hedged(world.cluster, "POST /locks/renew", {}, Span(60)))
 
     assert world.requests[0].url.host == "127.0.0.2"
+    has_ended.set()
+
+
+def test_the_hedges_of_three_calls_do_not_lead_back_to_the_frozen_address():
+    world = World(ok(), nodes=NODES[:1])
+    world.addresses = ["127.0.0.1", "127.0.0.2", "127.0.0.3"]
+    send, has_ended, all_wait = world.send, threading.Event(), threading.Barrier(3)
+
+    async def frozen_at_first(request):
+        if request.url.host == "n1.invalid":
+            has_ended.wait()
+        return await send(request)
+
+    def renew():
+        all_wait.wait()
+        run(hedged(world.cluster, "POST /locks/renew", {}, Span(60)))
+
+    world.send, world.monotonic = frozen_at_first, time.monotonic
+    with ThreadPoolExecutor(3) as pool:
+        for each in [pool.submit(renew) for _ in range(3)]:
+            each.result()
+
+    assert [each.url.host for each in world.requests] == ["127.0.0.2"] * 3
     has_ended.set()
 
 

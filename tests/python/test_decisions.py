@@ -33,7 +33,7 @@ def test_attempts_grow_until_the_deadline_and_a_read_is_never_in_doubt():
     with pytest.raises(sekali.Unavailable):
         run(world.cluster.call("GET /events"))
 
-    assert [each.extensions["timeout"]["read"] for each in world.requests[:5]] == [3, 3, 3, 6, 6]
+    assert [each.extensions["timeout"]["read"] for each in world.requests[:3]] == [3, 6, 12]
     assert world.now == pytest.approx(30)
 
 

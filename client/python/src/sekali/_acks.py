@@ -5,10 +5,10 @@ Results of the message's shard go into the ack, atomically. Others are published
 their stable ids deduplicate them after a redelivery.
 """
 
-import math
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
 
+from ._attempts import Attempts
 from ._cluster import Fields, Reply
 from ._errors import InvalidRequest, ResultError, SekaliError
 from ._lease import Lease
@@ -95,7 +95,7 @@ class Acks:
             "POST /queue/ack",
             self._body(lease, [share.item.message], share.events, None),
             span=replace(self._span(lease), tenure=lease._tenure),
-            attempts=lease._cluster.new_attempts(math.inf, share.in_doubt),
+            attempts=Attempts(share.in_doubt),
         )
         share.results = reply.body.get("results", [])
         return reply

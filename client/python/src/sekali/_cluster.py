@@ -1,4 +1,4 @@
-"""Calls one Raft group: chooses the node, retries, and says what is known at the deadline.
+"""Calls one Raft group: performs each step that `next_step` decides, and records what came of it.
 
 All retries of the client are here.
 """
@@ -8,7 +8,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
-from ._attempts import BALANCED_REFUSALS, Attempts
+from ._attempts import Attempt, Attempts, Refusal, outcome_of
 from ._discovery import Discovery
 from ._errors import (
     LeaseLost,
@@ -21,18 +21,15 @@ from ._errors import (
 )
 from ._nodes import Failed, Headers, Nodes, Request
 from ._outages import Outages
+from ._retry import Ask, Known, Move, Stop, Terms, have_had_their_chance, may_repeat, next_step
 from ._runtime import Runtime
 from ._settings import Settings
 from ._span import USUAL, Span
 from ._token import NoToken
 from ._wire import encode
 
-# Behind one address, so many connections must reach another cluster, and none this one.
-BALANCED_RESPONSES = 24
 # For so long, the same refusal needs no second opinion.
 AGREED_SECONDS = 1
-# A node is asked again at once with a newer identity or session, but only so often.
-IMMEDIATE_REPEATS = 3
 # No sleep is longer, so that a call notices its end.
 SLEEP_STEP_SECONDS = 0.25
 # Unless the last attempt has timed out, little suggests that the next will take all its time.
@@ -66,9 +63,6 @@ class _Call:
     began: float
     deadline: float
     life: int
-    repeats: int = 0
-    address: str | None = None
-    """Of the latest attempt."""
     awaits_token: bool = False
     """The latest attempt had an earlier token, because the function had not returned yet."""
 
@@ -89,7 +83,7 @@ class Cluster:
         self._current = 0
         self._discovery = Discovery(runtime, self.nodes, settings.attempt_timeout)
         self._outages = Outages(runtime.monotonic, self._say)
-        self._agreed = ("", "", 0.0)
+        self._agreed: tuple[str | None, str, float] = (None, "", 0.0)
         self._warned_of: set[int] = set()
 
     @property
@@ -121,23 +115,27 @@ class Cluster:
             final,
             span,
             span.outages or self._outages,
-            attempts or self.new_attempts(timeout),
+            attempts or Attempts(),
             began,
             began + wait + timeout,
             self.runtime.life,
         )
         try:
-            while (reply := await self._attempt(call)) is None:
-                pass
-            return reply
+            while True:
+                step = self._next_step(call)
+                if isinstance(step, Move):
+                    await self._move_to(step.identity)
+                    continue
+                if call.attempts.failed:
+                    await self._after_failure(call, step)
+                if isinstance(step, Stop):
+                    self._raise_if_over(call)
+                    raise step.error
+                if (reply := await self._attempt(call, step)) is not None:
+                    return reply
         finally:
             call.outages.ended(call.attempts)
-
-    def new_attempts(self, timeout: float, in_doubt: bool = False) -> Attempts:
-        """For a caller that watches its call, or whose earlier request may have had an effect."""
-        attempts = Attempts(self.nodes.roster, has_deadline=timeout < math.inf)
-        attempts.in_doubt = in_doubt
-        return attempts
+            self._warn_of_strangers(call.attempts)
 
     def note_response(self, url: str, headers: Headers) -> None:
         """Tokens and positions mean something else in another shard, so a list must not mix."""
@@ -148,50 +146,84 @@ class Cluster:
         self.shard = number, count
         self.nodes.note_own(headers.get("sekali-identity"))
 
-    def leave_node(self) -> None:
-        """The next call begins at another node."""
-        self._leave(self._current, self.nodes.addresses[self._current].in_use)
-
     def _begin_at(self, node: int) -> None:
         self._current = node
 
-    def _leave(self, node: int, address: str | None) -> None:
-        """Calls that fail together move on by one node and one address, not by one each."""
+    def leave(self, attempts: Attempts) -> None:
+        """Further calls avoid the place of the latest attempt.
+
+        Calls that leave it together move on by one node and one address. By one each, three of
+        them would lead back to it.
+        """
+        if attempts.place is None:
+            return
+        node, address = attempts.place
         if self._current == node or self._current not in self.nodes.roster.in_use:
-            self._current = self.nodes.roster.after(node)[0]
+            self._current = self.nodes.roster.after(node)
         self.nodes.addresses[node].leave(address)
 
-    async def _attempt(self, call: _Call) -> Reply | None:
-        """Returns None if the attempt has failed and can be repeated."""
-        attempts, now = call.attempts, self.runtime.monotonic
-        node = attempts.next_node(self._current, now())
-        if attempts.last is not None and not call.repeats:
-            await self._pause(call, attempts.pause(node, now(), self.runtime.random()))
-        wait = 0 if attempts.has_timed_out else call.wait
-        given = call.body(wait) if callable(call.body) else call.body
+    def _next_step(self, call: _Call) -> Ask | Move | Stop:
+        roster, failed, now = self.nodes.roster, call.attempts.failed, self.runtime.monotonic()
+        known = Known(
+            roster.beginning_at(self._current),
+            roster.given,
+            roster.member_count,
+            self.nodes.sightings,
+            self.settings.token.value,
+        )
+        terms = Terms(
+            now,
+            call.deadline - now,
+            self.runtime.random() if failed else 0,
+            self.settings.attempt_timeout,
+            call.wait,
+            call.route == "POST /publish",
+            call.span.outlasts_refusals,
+            call.attempts.in_doubt,
+        )
+        return next_step(failed, known, terms)
+
+    async def _after_failure(self, call: _Call, step: Ask | Stop) -> None:
+        """Reports an outage, and pauses. Unless it is refused, a call takes all its time."""
+        last = call.attempts.failed[-1]
+        if last.outcome == "outdated":
+            return
+        if step.is_refused and last.refusal == "new":
+            self._agreed = last.token, last.error.detail, self.runtime.monotonic() + AGREED_SECONDS
+        if isinstance(step, Stop) and step.is_refused:
+            raise step.error
+        ahead = step.timeout if isinstance(step, Ask) else self.settings.attempt_timeout
+        if last.outcome != "timeout":
+            ahead = math.inf if step.is_refused else min(ahead, LOOK_AHEAD_SECONDS_MAX)
+        await call.outages.failed(call.attempts, call.writes, call.began, last.error, ahead)
+        await self._pause(call, step.pause if isinstance(step, Ask) else math.inf)
+
+    async def _attempt(self, call: _Call, step: Ask) -> Reply | None:
+        """Returns the reply, raises the final error of the call, or adds a failure."""
+        attempts, now, node = call.attempts, self.runtime.monotonic, step.node
+        given = call.body(step.wait) if callable(call.body) else call.body
         content = encode(given) if isinstance(given, dict) else given
-        query = call.query(wait) if callable(call.query) else call.query
-        factor = attempts.time_factor(node, len(content or b""))
-        limit = self.settings.attempt_timeout * factor
+        query = call.query(step.wait) if callable(call.query) else call.query
+        addresses = self.nodes.addresses[node]
+        attempts.place = node, addresses.in_use
         try:
             token, call.awaits_token = await self.settings.token.current(
-                self.runtime, min(call.deadline, now() + limit), lambda: self._step(call)
+                self.runtime, min(call.deadline, now() + step.timeout), lambda: self._step(call)
             )
         except NoToken as no_token:
-            await self._failed(call, node, no_token.error, factor)
+            self._add(call, Attempt(node, "lost", no_token.error, step.length, 0, None, 0, None))
             return None
         # A lookup that hangs leaves half of the time, in which an open connection may serve.
         began = now()
-        call.address = await self.nodes.addresses[node].choose(
-            min(call.deadline - began, limit) / 2
-        )
-        limit = max(limit - (now() - began), limit / 2)
+        address = await addresses.choose(min(call.deadline - began, step.timeout) / 2)
+        attempts.place = node, address
+        limit = max(step.timeout - (now() - began), step.timeout / 2)
         # Whoever cancels a call then raises the epoch. So the session is read before the test.
         session = self.nodes.session_for(call.route)
         self._raise_if_over(call)
-        seconds = min(call.deadline - now(), limit + wait)
+        seconds = min(call.deadline - now(), limit + step.wait)
         request = Request(
-            call.route, content, query, token, session, seconds, call.deadline, call.address
+            call.route, content, query, token, session, seconds, call.deadline, address
         )
         try:
             body, headers = await self.nodes.send(node, request)
@@ -204,36 +236,49 @@ class Cluster:
                 await self._discovery.after_response(node, request)
             history = self.nodes.identity or headers.get("sekali-history", "first")
             return Reply(body, int(headers["sekali-position"]), history, attempts.in_doubt)
-        await self._judge(call, node, request, failed, factor)
+        self._add(call, await self._failure_of(call, step, request, failed))
         return None
 
-    async def _judge(
-        self, call: _Call, node: int, request: Request, failed: Failed, factor: float
-    ) -> None:
-        """Raises the final error of the call, or notes a failure."""
-        error, repeats = failed.error, call.repeats
+    async def _failure_of(self, call: _Call, step: Ask, sent: Request, failed: Failed) -> Attempt:
+        """Raises the error if it is the cluster's answer to the call."""
+        error, node, refusal = failed.error, step.node, None
+        outcome, size = outcome_of(error), len(sent.content or b"")
+        barred_until = self.runtime.monotonic() + error.facts.get("retry_after", 0)
         self.runtime.failure = str(error)
         call.attempts.in_doubt |= call.writes and isinstance(error, OutcomeUnknown)
-        call.repeats = 0
         if meaning_of(error) == "outage" and is_fault_of_node(error):
-            self._discovery.after_failure(node, request.token, self._begin_at)
-        if self.nodes.was_outdated(request, error):
-            if repeats < IMMEDIATE_REPEATS:
-                call.repeats = repeats + 1
-            else:
-                await self._failed(call, node, error, factor)
-        elif "identity" in error.facts:
-            await self._foreign(call, node, error, factor)
-        elif meaning_of(error) == "refused":
-            await self._refused(call, node, error, request.token)
-        elif meaning_of(error) == "outage" and error.code not in call.final:
-            await self._failed(call, node, error, factor)
-        else:
+            self._discovery.after_failure(node, sent.token, self._begin_at)
+        if self.nodes.was_outdated(sent, error):
+            outcome = "outdated" if may_repeat(call.attempts.failed) else "outage"
+            barred_until = 0
+        elif outcome == "refused":
+            refusal = self._note_refusal(call, error, sent.token)
+        elif meaning_of(error) == "wrong" or error.code in call.final:
             if "sekali-position" in failed.headers:
                 await self._served(call, node, failed.headers)
             # It is another cluster, without an identity. Later reads start from there.
             self.position = error.facts.get("last_position", self.position)
             raise error
+        return Attempt(node, outcome, error, step.length, size, sent.token, barred_until, refusal)
+
+    def _note_refusal(self, call: _Call, error: SekaliError, sent: str) -> Refusal:
+        token, now = self.settings.token, self.runtime.monotonic()
+        is_first = all(each.outcome != "refused" for each in call.attempts.failed)
+        may_change = token.note_refusal(sent, is_first, now) and is_first
+        if (
+            may_change
+            or call.awaits_token
+            or (token.is_stand_in and error.code == "unauthenticated")
+        ):
+            return "awaits_token"
+        is_agreed = self._agreed[:2] == (sent, error.detail) and now < self._agreed[2]
+        return "agreed" if is_agreed else "new"
+
+    def _add(self, call: _Call, attempt: Attempt) -> None:
+        call.attempts.add(attempt)
+        if attempt.outcome != "outdated" and is_fault_of_node(attempt.error):
+            self.nodes.note_failure(attempt)
+            self.leave(call.attempts)
 
     async def _served(self, call: _Call, node: int, headers: Headers) -> None:
         self.note_response(self.nodes.urls[node], headers)
@@ -243,60 +288,17 @@ class Cluster:
             self.position = position
         self.runtime.failure = ""
         self.nodes.roster.failing.clear()
-        for other, failure in call.attempts.failed.items():
-            is_stranger = (
-                failure.error.facts.get("identity", self.nodes.identity) != self.nodes.identity
-            )
-            if is_stranger and other not in self._warned_of:
-                self._warned_of.add(other)
-                await self._say(f"does not use a node: {failure.error.detail}", None)
         await call.outages.succeeded(call.attempts, call.writes)
 
-    async def _failed(
-        self, call: _Call, node: int, error: SekaliError, factor: float, is_quick: bool = False
-    ) -> None:
-        call.attempts.note(node, error, factor, self.runtime.monotonic(), is_quick)
-        if is_fault_of_node(error):
-            self._leave(node, call.address)
-        attempts = call.attempts
-        next_node = attempts.next_node(self._current, self.runtime.monotonic())
-        seconds = self.settings.attempt_timeout * attempts.time_factor(next_node, 0)
-        if not attempts.has_timed_out:
-            seconds = min(seconds, LOOK_AHEAD_SECONDS_MAX)
-        await self._report(call, error, seconds)
+    def _warn_of_strangers(self, attempts: Attempts) -> None:
+        own = self.nodes.identity
+        for each in attempts.failed:
+            if each.error.facts.get("identity", own) != own and each.node not in self._warned_of:
+                self._warned_of.add(each.node)
+                self.settings.warn(f"the client does not use a node: {each.error.detail}")
 
-    async def _report(self, call: _Call, error: SekaliError, next_seconds: float) -> None:
-        await call.outages.failed(call.attempts, call.writes, call.began, error, next_seconds)
-
-    async def _refused(self, call: _Call, node: int, error: SekaliError, token: str) -> None:
-        """One node may have an old clients file, so the others must agree."""
-        attempts, now = call.attempts, self.runtime.monotonic()
-        is_first = attempts.token is None
-        may_change = self.settings.token.note_refusal(token, is_first, now) and is_first
-        attempts.note_refusal(token)
-        await self._failed(call, node, error, 1, attempts.refusals <= 2 * BALANCED_REFUSALS)
-        is_known = self._agreed[:2] == (token, error.detail) and now < self._agreed[2]
-        may_change |= error.code == "unauthenticated" and self.settings.token.is_stand_in
-        if may_change or call.awaits_token or not (is_known or attempts.is_refusal_agreed):
-            return
-        if not is_known:
-            self._agreed = token, error.detail, now + AGREED_SECONDS
-        if call.span.outlasts_refusals:
-            return await self._report(call, error, math.inf)
-        # Whoever has no deadline repeats its call anyway, and needs the cause.
-        raise error if call.deadline == math.inf else attempts.given_up(error)
-
-    async def _foreign(self, call: _Call, node: int, error: SekaliError, factor: float) -> None:
-        """The client stays with its cluster as long as one of its nodes responds."""
-        nodes, attempts = self.nodes, call.attempts
-        tenure, foreign, count = nodes.tenure, nodes.foreign, len(nodes.roster.given)
-        await self._failed(call, node, error, factor, is_quick=count == 1)
-        is_most = (
-            2 * len(foreign) >= count if count > 1 else foreign.get(0, 0) >= BALANCED_RESPONSES
-        )
-        is_gone = attempts.have_all_failed and not attempts.has_own_responded
-        if is_most and is_gone and foreign is nodes.foreign and not tenure.has_ended:
-            nodes.move_to(error.facts["identity"])
+    async def _move_to(self, identity: str | None) -> None:
+        if self.nodes.move_to(identity):
             self._discovery.suspect_change()
             self.position = 0
             text = (
@@ -307,7 +309,8 @@ class Cluster:
     async def _pause(self, call: _Call, seconds: float) -> None:
         now = self.runtime.monotonic
         end = min(now() + seconds, call.deadline)
-        while not (call.span.until() and call.attempts.have_had_their_chance):
+        may_end = have_had_their_chance(call.attempts.failed, self.nodes.roster.in_use)
+        while not (may_end and call.span.until()):
             if (left := end - now()) <= 1e-9:
                 return
             self._raise_if_over(call)

@@ -7,7 +7,9 @@ from typing import Any
 import httpx
 
 from ._addresses import Addresses
+from ._attempts import Attempt
 from ._errors import InvalidRequest, OutcomeUnknown, SekaliError, Unavailable, error_of
+from ._retry import Sighting
 from ._roster import Roster, members_of
 from ._runtime import Runtime
 from ._session import FENCED, Session
@@ -51,8 +53,8 @@ class Nodes:
         """None before the first response, and while the cluster has none."""
         self.tenure = Tenure()
         self.session = Session()
-        self.foreign: dict[int, int] = {}
-        """How often each named node has shown another identity, since any has shown this one."""
+        self.sightings: dict[int, Sighting] = {}
+        """All calls add to them, so that calls with short timeouts get to a new cluster, too."""
         self.addresses = {
             node: Addresses(runtime, httpx.URL(url).host) for node, url in self.urls.items()
         }
@@ -88,13 +90,30 @@ class Nodes:
         """For a node that has served this client. One that refuses it may belong to anybody."""
         self.identity = self.identity or identity
 
-    def move_to(self, identity: str | None) -> None:
+    def note_failure(self, attempt: Attempt) -> None:
+        """The dictionary is replaced, because other threads read it."""
+        seen, node, shown = self.sightings, attempt.node, attempt.error.facts.get("identity")
+        responses = seen[node].responses if node in seen else 0
+        # Another thread may have moved the client there since.
+        if attempt.outcome == "foreign" and shown != self.identity:
+            # A node that was down may be back, so each further foreign address gives it a chance.
+            kept = {other: one for other, one in seen.items() if responses or one.responses}
+            self.sightings = kept | {node: Sighting(responses + 1, shown)}
+        elif seen and not responses and seen is self.sightings:
+            self.sightings = seen | {node: Sighting(0, None)}
+
+    def move_to(self, identity: str | None) -> bool:
+        """Returns False if another thread has done it."""
+        self.sightings = {}
+        # No call stands between the test and the stores, so no other thread does either.
+        if self.identity == identity:
+            return False
         self.tenure.has_ended = True
         self.identity = identity
         self.tenure = Tenure()
-        self.foreign = {}
         self.roster.forget_cluster()
         self.session.begin_anew()
+        return True
 
     async def _exchange(self, url: str, asked: Request) -> httpx.Response:
         method, path = asked.route.split()
@@ -140,12 +159,10 @@ class Nodes:
         # A node without an identity belongs to no cluster that has one.
         is_refused = error is not None and error.facts.get("field") == "if_identity"
         if self.identity not in (None, shown) and (shown is not None or is_refused):
-            if node in self.roster.given:
-                self.foreign[node] = self.foreign.get(node, 0) + 1
             detail = f"{url} belongs to another cluster"
             raise Failed(Unavailable("unreachable", detail, {"identity": shown}))
-        if shown is not None and self.foreign:
-            self.foreign = {}
+        if shown is not None and self.sightings:
+            self.sightings = {}
         if self.identity is not None and (news := headers.get("sekali-members")):
             self.roster.update(members_of(news), int(headers.get("sekali-applied", 0)))
         if error is None:

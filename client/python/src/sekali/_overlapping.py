@@ -8,6 +8,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from typing import Any
 
+from ._attempts import Attempts
 from ._cluster import Cluster, Reply
 from ._errors import SekaliError
 from ._runtime import Channel, Task
@@ -71,20 +72,24 @@ async def hedged(cluster: Cluster, route: str, body: dict[str, Any], span: Span)
     deadline, pause = now() + span.timeout, min(HEDGE_SECONDS_MAX, span.timeout / HEDGES)
     calls = Overlapping(cluster, span)
 
-    async def call(own: Span) -> Reply:
-        return await cluster.call(route, body, span=replace(own, timeout=deadline - now()))
+    def start() -> Attempts:
+        attempts = Attempts()
 
-    async def call_elsewhere(own: Span) -> Reply:
-        cluster.leave_node()
-        return await call(own)
+        async def call(own: Span) -> Reply:
+            timed = replace(own, timeout=deadline - now())
+            return await cluster.call(route, body, span=timed, attempts=attempts)
+
+        calls.start(call)
+        return attempts
 
     try:
-        calls.start(call)
+        latest = start()
         while True:
             seconds = pause if calls.running < HEDGES and now() + pause < deadline else math.inf
             reply: Reply | None = await calls.first(seconds, lambda error: error.retryable)
             if reply is not None:
                 return reply
-            calls.start(call_elsewhere)
+            cluster.leave(latest)
+            latest = start()
     finally:
         calls.end()

@@ -3,6 +3,7 @@
 import math
 from dataclasses import replace
 
+from ._attempts import Attempts
 from ._cluster import Cluster, Fields, Reply
 from ._errors import OutcomeUnknown, SekaliError, Unavailable
 from ._sharing import SHARED_EVENTS_MAX, Share, SharedRequest, Sharing, half_of
@@ -61,7 +62,7 @@ class Publisher:
                 body,
                 query=query,
                 span=replace(span, timeout=left),
-                attempts=cluster.new_attempts(left, share.in_doubt),
+                attempts=Attempts(share.in_doubt),
             )
             self._succeeded_at = now()
             return reply

@@ -28,9 +28,8 @@ class Roster:
         self._unused_numbers = count(len(urls))
 
     @property
-    def count(self) -> int:
-        """How many nodes can respond. A named address may have left the cluster."""
-        return min(len(self.in_use), len(self._members) or len(self.in_use))
+    def member_count(self) -> int | None:
+        return len(self._members) or None
 
     def number_of(self, url: str) -> int:
         node = self._numbers.setdefault(url, next(self._unused_numbers))
@@ -65,11 +64,14 @@ class Roster:
         if node not in self.in_use and self.urls[node] in self._members.values():
             self.in_use = (*self.in_use, node)
 
-    def after(self, node: int) -> tuple[int, ...]:
-        """All nodes in use, beginning with the next one."""
+    def beginning_at(self, node: int) -> tuple[int, ...]:
+        """All nodes in use."""
         in_use = self.in_use
-        place = in_use.index(node) + 1 if node in in_use else 0
+        place = in_use.index(node) if node in in_use else 0
         return in_use[place:] + in_use[:place]
+
+    def after(self, node: int) -> int:
+        return next((other for other in self.beginning_at(node) if other != node), node)
 
     def forget_cluster(self) -> None:
         self.in_use, self._members, self._listed_at, self._ids = self.given, {}, 0, {}

@@ -98,7 +98,7 @@ class SharedRequest[T]:
         """It goes on while any call waits. `body_of` gets an attempt's shares and events."""
         now = cluster.runtime.monotonic
         timeout = max(share.deadline for share in self.shares) - now()
-        self.attempts = attempts = cluster.new_attempts(timeout)
+        self.attempts = attempts = Attempts()
 
         def body(_: float) -> bytes:
             with self._lock:

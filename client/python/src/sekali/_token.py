@@ -53,11 +53,11 @@ class Token:
         self._function = source if callable(source) else None
         self._due_at = -math.inf
         self._ask = _Ask(-math.inf)
-        self._value: str | None = None
+        self.value: str | None = None
         # True while the value stands in for a token that the function has failed to give.
         self.is_stand_in = False
         if not callable(source):
-            self._value = _checked(os.environ.get("SEKALI_TOKEN", "") if source is None else source)
+            self.value = _checked(os.environ.get("SEKALI_TOKEN", "") if source is None else source)
 
     async def current(
         self, runtime: Runtime, until: float, step: Callable[[], float]
@@ -69,10 +69,10 @@ class Token:
         now = runtime.monotonic
         if self._function is not None and now() >= self._due_at:
             step()
-            if runtime.closed and self._value is None:
+            if runtime.closed and self.value is None:
                 raise closed_error()  # Nothing was ever sent, so there is nothing to clean up.
             ask = self._shared_ask(runtime, self._function)
-            end = until if self._value is None else ask.began + PATIENCE_SECONDS
+            end = until if self.value is None else ask.began + PATIENCE_SECONDS
             ended: Channel[bool] = runtime.channel()
             ask.waiting.add(ended)
             try:
@@ -81,16 +81,16 @@ class Token:
             finally:
                 ask.waiting.discard(ended)
             is_awaited = ask.is_running
-            if self._value is None:
+            if self.value is None:
                 raise NoToken(ask.failure)
-            return self._value, is_awaited
-        return self._value or "", False
+            return self.value, is_awaited
+        return self.value or "", False
 
     def note_refusal(self, refused: str, is_first_of_call: bool, now: float) -> bool:
         """Returns False if there is no function to ask."""
         if self._function is None:
             return False
-        if refused == self._value and (
+        if refused == self.value and (
             is_first_of_call or now - self._ask.began >= ASK_AGAIN_SECONDS
         ):
             self._due_at = -math.inf
@@ -113,11 +113,11 @@ class Token:
         try:
             value = _checked(await runtime.invoke(function))
             if ask is self._ask:
-                self._value, self._due_at = value, math.inf
+                self.value, self._due_at = value, math.inf
                 self.is_stand_in = False
         except Exception as cause:
             ask.failure = cause
-            if ask is self._ask and self._value is not None:
+            if ask is self._ask and self.value is not None:
                 self._due_at = runtime.monotonic() + ASK_AGAIN_SECONDS
                 if not self.is_stand_in:
                     text = "the client sends its earlier token, because the function has failed: %r"
