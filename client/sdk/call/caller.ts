@@ -218,8 +218,10 @@ export class Caller {
   #nextStep(call: Call<unknown>, span: Span, { attempts, last }: Tries): Step {
     const { roster } = this
     const { node, path } = call
+    // Almost every call ends with its first attempt, for which one node is enough.
+    const only = node ?? (last === null ? roster.pick(call.needsLeader) : null)
     const known = {
-      nodes: node === undefined ? roster.ranked(call.needsLeader) : [node],
+      nodes: only === null ? roster.ranked(call.needsLeader) : [only],
       leader: isWatchable(call, last?.outcome === 'timeout' ? 0 : call.waitMs)
         ? roster.leader
         : null,
