@@ -16,7 +16,7 @@ import {
   mayHaveEffect,
   meaningOf,
 } from './failures.ts'
-import { PROCESS } from './host.ts'
+import { hostOf } from './host.ts'
 import type { Identity } from './identity.ts'
 import { LeaderWatch } from './leader-watch.ts'
 import { type Kind, Outages } from './outages.ts'
@@ -115,7 +115,7 @@ export class Caller {
 
   constructor(roster: Roster, ports: Ports, options: CallerOptions) {
     const { tryMs, warn } = options
-    const host = ports.host ?? PROCESS
+    const host = hostOf(ports)
     const wire = new Wire(ports, options)
     this.roster = roster
     this.#ports = ports

@@ -23,7 +23,7 @@ import { PayloadJson, type PayloadOptions } from '../base/payload.ts'
 import type { HttpRequest } from '../platform/transport.ts'
 import { type Call, Caller, type PerTry } from './caller.ts'
 import { hedged } from './hedged.ts'
-import { type Host, PROCESS } from './host.ts'
+import { type Host, hostOf } from './host.ts'
 import type { Ports } from './ports.ts'
 import { Roster } from './roster.ts'
 import { Span } from './span.ts'
@@ -147,7 +147,7 @@ export class Connection {
     const { onWarning = (line) => console.warn('sekali: %s', line) } = options
     const name = shard === undefined ? 'the client' : `the client of shard ${shard}`
     const warn = (text: string): void => guarded('onWarning', () => onWarning(`${name} ${text}`))
-    this.host = ports.host ?? PROCESS
+    this.host = hostOf(ports)
     this.#closing = this.host.controller()
     this.#overdue = this.host.controller()
     this.inFlight = this.host.inFlight()

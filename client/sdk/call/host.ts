@@ -2,6 +2,7 @@
 // a call vanishes with its incoming request, so edge/adapter.ts takes the place of this.
 
 import { InFlight } from './in-flight.ts'
+import type { Ports } from './ports.ts'
 import type { Span } from './span.ts'
 
 export interface Host {
@@ -19,7 +20,11 @@ export interface Turns {
   take<Result>(span: Span, send: (span: Span) => Promise<Result>): Promise<Result>
 }
 
-export const PROCESS: Host = {
+export type HostedPorts = Ports & { readonly host?: Host }
+
+export const hostOf = (ports: HostedPorts): Host => ports.host ?? PROCESS
+
+const PROCESS: Host = {
   shared: (work) => work,
   controller: () => new AbortController(),
   inFlight: () => new InFlight(),

@@ -5,7 +5,6 @@ import type { SekaliError } from '../../errors.ts'
 import { type EventIdPorts, systemIdPorts } from '../base/event-id.ts'
 import { Quarantine } from '../base/quarantine.ts'
 import type { Transport, TransportOptions } from '../platform/transport.ts'
-import type { Host } from './host.ts'
 
 export interface Clock {
   /** A clock for measuring. Only differences matter. */
@@ -18,8 +17,6 @@ export interface Clock {
 
 export interface Ports extends Clock, EventIdPorts {
   readonly transport: Transport
-  /** @internal By default, a process. */
-  readonly host?: Host
   /** @internal Shared by all clients that die together. By default, each worker has its own. */
   readonly quarantine?: Quarantine
   /** @internal Resolves in the next turn of the event loop. By default, the platform does that. */

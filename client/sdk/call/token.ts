@@ -1,7 +1,7 @@
 // The token of a client. A function is asked before the first request, and again after a refusal.
 
 import type { SekaliError } from '../../errors.ts'
-import { PROCESS } from './host.ts'
+import { hostOf } from './host.ts'
 import type { Ports } from './ports.ts'
 import { orAborted } from './span.ts'
 import type { Attempt } from './tries.ts'
@@ -62,7 +62,7 @@ export class Token {
     const asking = this.#ask().finally(() => {
       if (this.#asking === asking) this.#asking = null
     })
-    this.#asking = (this.#ports.host ?? PROCESS).shared(asking)
+    this.#asking = hostOf(this.#ports).shared(asking)
     return asking
   }
 

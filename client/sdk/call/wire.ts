@@ -4,7 +4,7 @@ import { IF_IDENTITY, SESSION } from '../../contract/api/preconditions.ts'
 import type { SekaliError } from '../../errors.ts'
 import type { HttpAnswer, HttpRequest } from '../platform/transport.ts'
 import { mayBeFromNode } from './failures.ts'
-import { PROCESS } from './host.ts'
+import { hostOf } from './host.ts'
 import { Identity } from './identity.ts'
 import type { Ports } from './ports.ts'
 import type { KnownNode } from './roster.ts'
@@ -37,7 +37,7 @@ export class Wire {
     this.#session = new Session(ports)
     this.#closing = closing
     this.token = new Token(token, ports, warn)
-    this.identity = new Identity(ports.host ?? PROCESS, warn)
+    this.identity = new Identity(hostOf(ports), warn)
   }
 
   moveTo(identity: string | null): void {

@@ -2,6 +2,7 @@
 // incoming request that has made them, and vanish with it. So calls share what they know, but none depends
 // on work that another has begun. No file outside this folder asks where the client runs.
 
+import type { HostedPorts } from '../call/host.ts'
 import type { Ports } from '../call/ports.ts'
 import { IsolatedInFlight } from './in-flight.ts'
 import { PolledSignal } from './polled-signal.ts'
@@ -11,7 +12,7 @@ const runtime = globalThis as { navigator?: { userAgent?: string }; EdgeRuntime?
 const IS_EDGE =
   runtime.navigator?.userAgent === 'Cloudflare-Workers' || runtime.EdgeRuntime !== undefined
 
-export function adapted(ports: Ports, isEdge = IS_EDGE): Ports {
+export function adapted(ports: Ports, isEdge = IS_EDGE): HostedPorts {
   if (!isEdge) return ports
   const { quarantine: _, whenIdle: __, ...rest } = ports
   const controller = (): AbortController => {
