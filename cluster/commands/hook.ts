@@ -29,6 +29,8 @@ type HooksFile = SettingsFile<Hook>
 const OWNER_ONLY = 0o600
 const FORMAT = { key: 'hooks', parse: readHooks, Fault: HooksFileError, newMode: OWNER_ONLY }
 const SHOWN = [...SENDER_FIELDS, 'source_field', 'url'] as const
+/** Without it, Twilio retries only after a failure to connect. It does not sign this part. */
+const TWILIO_RETRIES = '#rc=3&rp=ct,rt,5xx'
 const SETTINGS = ['kind', 'topic', 'verify_token', ...SHOWN] as const
 
 await runCommand('hook', async (values) => {
@@ -70,6 +72,10 @@ async function add(file: HooksFile, values: Values): Promise<void> {
   file.change(withHook, { mayBeNew: true })
   print(described(hook))
   if (lacksToken) print(`Give the sender this verify token: ${hook.verify_token}`)
+  if (hook.kind === 'twilio') {
+    const url = hook.url!.includes('#') ? hook.url : hook.url + TWILIO_RETRIES
+    print(`Give the sender this URL: ${url}`)
+  }
 }
 
 async function addSecret(file: HooksFile, values: Values): Promise<void> {
@@ -123,7 +129,7 @@ function settingsIn(values: Values): Partial<Hook> {
 
 /** JSON for a number, a switch, a list or an object, and otherwise the text itself. */
 function parsed(field: (typeof SETTINGS)[number], text: string): unknown {
-  if (!/_(sec|ms)$|^keep_/.test(field) && !/^[[{]\s*"/.test(text)) return text
+  if (!/_(sec|ms)$|^keep_/.test(field) && !/^[[{][\s{]*"/.test(text)) return text
   try {
     return JSON.parse(text)
   } catch {
@@ -175,7 +181,7 @@ function described(hook: Hook): string {
   const custom = SHOWN.flatMap((field) => {
     const value = hook[field]
     if (value === undefined) return []
-    return `${field} ${isObject(value) ? JSON.stringify(value) : value}`
+    return `${field} ${[value].flat().some(isObject) ? JSON.stringify(value) : value}`
   })
   const facts = [
     `POST /hooks/${name}`,

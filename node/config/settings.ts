@@ -1,5 +1,6 @@
 // What the variables of a node say, in the form in which its parts use it.
 
+import { LOG_RECORD_BYTES_DEFAULT } from '../../client/contract/api/logs.ts'
 import type { Shard } from '../../client/contract/api/shards.ts'
 import type { readFiles } from './files.ts'
 import { LIMITS, type Limits } from './limits.ts'
@@ -60,8 +61,19 @@ export function toConfig(
     /** After SIGTERM, the node is not ready, but serves on for so long. */
     shutdownDelayMs:
       values.SHUTDOWN_DELAY_MS ?? (takesHooksFromAfar ? SHUTDOWN_DELAY_WITH_HOOKS_MS : 0),
-    limits: Object.fromEntries(
-      Object.keys(LIMITS).map((name) => [name, values[variableOf(name) as keyof Values]]),
-    ) as unknown as Limits,
+    limits: limitsOf(values),
+  }
+}
+
+function limitsOf(values: Values): Limits & { readonly logRecordBytesMax: number } {
+  const limits = Object.fromEntries(
+    Object.keys(LIMITS).map((name) => [name, values[variableOf(name) as keyof Values]]),
+  ) as unknown as Limits
+  const eventBytes = (usual: number) =>
+    values.EVENT_BYTES_MAX ?? Math.min(usual, limits.bodyBytesMax)
+  return {
+    ...limits,
+    eventBytesMax: eventBytes(LIMITS.eventBytesMax[0]),
+    logRecordBytesMax: eventBytes(LOG_RECORD_BYTES_DEFAULT),
   }
 }

@@ -131,6 +131,8 @@ export const VARIABLES = z.object({
   SHUTDOWN_DELAY_MS: number(0, SHUTDOWN_DELAY_MS_MAX).optional(),
   LOG_LEVEL: z.enum(LOG_LEVELS, `must be one of ${LOG_LEVELS.join(', ')}`).default('info'),
   ...limits,
+  // Its default depends on BODY_BYTES_MAX and on the route; see `limitsOf`.
+  EVENT_BYTES_MAX: number(LIMITS.eventBytesMax[1], LIMITS.eventBytesMax[2]).optional(),
 })
 
 export type Values = z.infer<typeof VARIABLES>

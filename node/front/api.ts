@@ -42,6 +42,7 @@ export interface Node {
   }
   readonly memberNews: MemberNews
   readonly limits: Omit<RequestLimits, 'jsonDepthMax'> & {
+    readonly logRecordBytesMax: number
     readonly subscribersMax: number
     readonly logsBodyBytesMax: number
   }

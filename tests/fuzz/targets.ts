@@ -5,6 +5,7 @@ import { createHmac } from 'node:crypto'
 import { deflateSync, gzipSync, zstdCompressSync } from 'node:zlib'
 import { snappyCompressor } from 'hysnappy'
 import { REQUEST_LIMITS as limits } from '../../client/contract/api/limits.ts'
+import { LOG_RECORD_BYTES_DEFAULT } from '../../client/contract/api/logs.ts'
 import { eventsQuerySchema } from '../../client/contract/api/read.ts'
 import { ClientsFileError, readClients } from '../../client/contract/files/clients-file.ts'
 import { KINDS } from '../../client/contract/files/hook-kinds.ts'
@@ -108,7 +109,13 @@ const LINES = [
 const logs =
   (format, settings = {}) =>
   (bytes) =>
-    LOGS_READER.read(bytes, { ...options, ...settings, format, unfoldedBytesMax: 64 * MIB })
+    LOGS_READER.read(bytes, {
+      ...options,
+      ...settings,
+      format,
+      limits: { ...limits, eventBytesMax: LOG_RECORD_BYTES_DEFAULT },
+      unfoldedBytesMax: 64 * MIB,
+    })
 
 const hook = {
   name: 'a',
@@ -129,7 +136,7 @@ const webhook = (coding?: string, pack?: Target['pack']): Target => ({
   },
 })
 
-const BATCH = `{"a":${PAYLOAD},"entry":[{"id":"1","changes":[{"field":"f","value":{"messages":[{"id":"a"},{"id":504}],"statuses":[{},1]}}]},{"messaging":[[]]}]}`
+const BATCH = `{"a":${PAYLOAD},"entry":[{"id":"1","changes":[{"field":"f","value":{"contacts":[{"wa_id":"1"},{"user_id":2}],"messages":[{"id":"a","from":"1"},{"id":504}],"statuses":[{},1]}}]},{"messaging":[[]]}]}`
 const deliver = (more: object, bytes: Buffer, head: object) =>
   DELIVERY_READER.read(bytes, {
     ...{ ...options, headers: {}, unpackedBytesMax: 3 * MIB, ...head },
@@ -286,6 +293,12 @@ export const TARGETS: Readonly<Record<string, Target>> = {
   'hook-signed-query': recorded('twilioWithPort', 'query'),
   'hook-signature-items': recorded('paddle', 'paddle-signature'),
   'hook-ecdsa': recorded('sendgrid', 'x-twilio-email-event-webhook-signature'),
+  'hook-query': {
+    samples: ['a=1&a=%FC+b&t=s&__proto__'],
+    bytesMax: HEAD_BYTES,
+    parse: (bytes) =>
+      deliver(hook, Buffer.from('{}'), { headers: { t: 's' }, query: bytes.toString('latin1') }),
+  },
   'hook-basic': {
     samples: [`Basic ${btoa('a:s')}`],
     bytesMax: HEAD_BYTES,

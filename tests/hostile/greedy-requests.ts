@@ -10,6 +10,7 @@ import {
   EVENT_BYTES,
   filled,
   HOSTILE_REQUESTS,
+  LARGEST_EVENT_BYTES,
   PAYLOADS,
   refused,
 } from './hostile-requests.ts'
@@ -117,9 +118,21 @@ const large = (client: number, payload: string, topic = 'large') =>
   list(7, (id) => `{"topic":"${topic}","event_id":"${client}-${id}","payload":${payload}}`)
 const TEXT = `{"text":"${'x'.repeat(EVENT_BYTES - 100)}"}`
 
-const sixtyGroups = (order: string): GreedyRequest => ({
+const largest = (client: number, part: (place: number) => string) =>
+  `{"id":"${client}${part(0).length}","a":[${filled(LARGEST_EVENT_BYTES, part)}]}`
+/** Bodies of webhooks. */
+const LARGEST = {
+  'millions of objects': (client: number) => largest(client, () => '{}'),
+  'numbers that grow in their canonical form': (client: number) => largest(client, () => '1e20'),
+  'half a million fields': (client: number) =>
+    `{"id":"f${client}",${PAYLOADS['keys in reverse order'](LARGEST_EVENT_BYTES).slice(1)}`,
+  'a form of a million fields': (client: number) =>
+    `${filled(LARGEST_EVENT_BYTES, (place) => place.toString(36)).replaceAll(',', '&')}&id=g${client}`,
+}
+
+const sixtyGroups = (order: string, topic = 'large'): GreedyRequest => ({
   ...post('/queue/consume', (client) =>
-    JSON.stringify({ topic: 'large', group: `${order}${client}`, max: 16, wait_sec: 20 }),
+    JSON.stringify({ topic, group: `${order}${client}`, max: 16, wait_sec: 20 }),
   ),
   clients: 60,
 })
@@ -249,24 +262,34 @@ export const OTHERS: Requests = {
   ),
   'webhook: unsigned gzip': refused(
     401,
-    gzipped(post('/hooks/code', () => Buffer.alloc(3_000_000))),
+    gzipped(post('/hooks/code', () => Buffer.alloc(BODY_BYTES))),
   ),
   'webhook: unsigned chunks of one byte': refused(401, {
     ...post('/hooks/code', () => ' '.repeat(300_000)),
     isTrickled: true,
   }),
-  'webhook: a third of a million objects': post(
-    '/hooks/code',
-    (client) => `{"id":${client},"a":[${filled(EVENT_BYTES - 100, () => '{}')}]}`,
-    { 'x-token': 's' },
+  ...Object.fromEntries(
+    Object.entries(LARGEST).map(([name, body]) => [
+      `webhook: ${name}`,
+      post('/hooks/code?a=1', body, { 'x-token': 's' }),
+    ]),
   ),
-  'webhook: a million objects around a signature': refused(
+  'the largest webhooks for sixty groups': sixtyGroups('none', 'hooks.code'),
+  'a page of the largest webhooks': { path: '/events?topic=hooks.code&limit=1000' },
+  'a search in the largest webhooks': { path: '/events?topic=hooks.code&q=a.b:1+OR+needle' },
+  'webhook: an unsigned form of spaces': refused(
     401,
-    post('/hooks/mail', () => `{"signature":{"a":[${filled(2_900_000, () => '{}')}]}}`),
+    post('/hooks/sms', () => `a=${'+'.repeat(BODY_BYTES)}`, {
+      'x-twilio-signature': `${'A'.repeat(27)}=`,
+    }),
   ),
-  'webhook: an unsigned form of a million fields': refused(
+  'webhook: millions of objects around a signature': refused(
     401,
-    post('/hooks/sms', () => 'a=&'.repeat(1_000_000), {
+    post('/hooks/mail', () => `{"signature":{"a":[${filled(BODY_BYTES - 100, () => '{}')}]}}`),
+  ),
+  'webhook: an unsigned form of millions of fields': refused(
+    401,
+    post('/hooks/sms', () => 'a=&'.repeat(BODY_BYTES / 3), {
       'x-twilio-signature': `${'A'.repeat(27)}=`,
     }),
   ),
@@ -287,7 +310,7 @@ export const OTHERS: Requests = {
   ),
   'webhook: control characters': refused(
     413,
-    post('/hooks/code', () => '\x01'.repeat(EVENT_BYTES), {
+    post('/hooks/code', () => '\x01'.repeat(LARGEST_EVENT_BYTES), {
       'x-token': 's',
     }),
   ),

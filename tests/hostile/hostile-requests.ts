@@ -6,6 +6,8 @@ import { gzipSync } from 'node:zlib'
 const MIB = 1024 * 1024
 /** The largest body, and the largest event, that a node takes by default; a little room is left for what stands around. */
 export const BODY_BYTES = 8 * MIB - 100
+export const LARGEST_EVENT_BYTES = 7 * MIB - 400
+/** Seven of these fill a body. */
 export const EVENT_BYTES = MIB - 200
 
 export interface HostileRequest {
@@ -87,6 +89,16 @@ export const HOSTILE_REQUESTS: Readonly<Record<string, HostileRequest>> = {
         const text = payload(EVENT_BYTES)
         return `[${Array.from({ length: 7 }, (_, id) => event(text, id)).join(',')}]`
       }),
+    ]),
+  ),
+  ...Object.fromEntries(
+    [
+      'numbers that are stored in another form',
+      'one key again and again',
+      'objects in objects',
+    ].map((name, id) => [
+      `the largest event of ${name}`,
+      publish(JSON_TYPE, () => event(PAYLOADS[name]!(LARGEST_EVENT_BYTES), 10 + id)),
     ]),
   ),
   'the same, compressed': publish({ ...JSON_TYPE, 'content-encoding': 'gzip' }, () => {

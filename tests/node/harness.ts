@@ -6,6 +6,7 @@ import { EventEmitter } from 'node:events'
 import { Readable } from 'node:stream'
 import { onTestFinished } from 'vitest'
 import { REQUEST_LIMITS } from '../../client/contract/api/limits.ts'
+import { LOG_RECORD_BYTES_DEFAULT } from '../../client/contract/api/logs.ts'
 import type { Shard } from '../../client/contract/api/shards.ts'
 import type { Hook } from '../../client/contract/files/hooks-file.ts'
 import type { Subscribers } from '../../node/capabilities/events/follow/subscribers.ts'
@@ -247,6 +248,7 @@ async function startNodeIn(
       ...REQUEST_LIMITS,
       subscribersMax: 100,
       logsBodyBytesMax: LIMITS.logsBodyBytesMax[0],
+      logRecordBytesMax: options.limits?.eventBytesMax ?? LOG_RECORD_BYTES_DEFAULT,
       ...options.limits,
     },
     access: new Access(clock, options.shard),

@@ -62,10 +62,10 @@ test('a hook gets what its sender needs, and --set gives it any field', async ()
   const { run, hooks } = await inNewFolder()
   const custom = [
     '--kind custom --signature-header S --split . --set signed_text={time}={body}',
-    '--set time={item:t} --set time_skew_sec=60 --set id=["{field:a}","{hash}"]',
+    '--set time={item:t} --set time_skew_sec=60 --set id=[{"id":"{field:a}","on_conflict":"ignore"},"{hash}"]',
   ]
 
-  const [shown] = await Promise.all([
+  const [shown, forTwilio] = await Promise.all([
     run('add a --kind meta', 'hidden'),
     run('add b --kind twilio --url https://a.test/hooks/b', 'hidden'),
     run(`add c ${custom.join(' ')}`, 'hidden'),
@@ -75,9 +75,15 @@ test('a hook gets what its sender needs, and --set gives it any field', async ()
 
   const [meta, ...others] = await hooks()
   expect(shown).toContain(`verify token: ${meta!.verify_token}\n`)
+  expect(forTwilio).toContain('this URL: https://a.test/hooks/b#rc=3&rp=ct,rt,5xx\n')
   expect(others).toMatchObject([
     { url: 'https://a.test/hooks/b' },
-    { split: '.', signed_text: '{time}={body}', time_skew_sec: 60, id: ['{field:a}', '{hash}'] },
+    {
+      split: '.',
+      signed_text: '{time}={body}',
+      time_skew_sec: 60,
+      id: [{ id: '{field:a}', on_conflict: 'ignore' }, '{hash}'],
+    },
   ])
   await expect(run('add d --kind zoom', 'hidden')).rejects.toThrow('must differ from those of d')
 })

@@ -118,6 +118,15 @@ def test_a_worker_that_cannot_work_says_so_once_and_says_when_it_can(
 
 
 @all_workers
+def test_an_event_as_large_as_the_largest_webhook_is_handled(stage):
+    [event_id] = stage.publish("return", text="x" * 7_000_000)
+
+    stage.start()
+
+    assert not stage.reaches(event_id, "done").failures
+
+
+@all_workers
 def test_a_refusal_ends_the_process_with_a_failure(stage):
     worker = stage.start(**({"on_error": "throw"} if stage.kind in LIBRARIES else {}))
     stage.reaches(*stage.publish("return"), "done")

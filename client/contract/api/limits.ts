@@ -18,7 +18,8 @@ export interface RequestLimits {
 export const REQUEST_LIMITS: RequestLimits = {
   bodyBytesMax: 8 * 1024 * 1024,
   batchEventsMax: 10_000,
-  eventBytesMax: 1024 * 1024,
+  // Any webhook of 5 MiB fits, also in base64.
+  eventBytesMax: 7 * 1024 * 1024,
   jsonDepthMax: 64,
 }
 

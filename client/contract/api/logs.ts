@@ -8,6 +8,8 @@ import { NAME_CODE_POINTS_MAX } from './limits.ts'
 
 /** The default for the body of a request, unpacked. It is that of the Collector's receiver, too. */
 export const LOGS_BODY_BYTES_DEFAULT = 20 * 1024 * 1024
+/** Unless EVENT_BYTES_MAX is set. A record is parsed, so it takes many times the memory of another event. */
+export const LOG_RECORD_BYTES_DEFAULT = 1024 * 1024
 /** All events of a request, each with its copy of the resource. It grows with the limit of a body. */
 export const LOGS_UNFOLDED_BYTES_MAX = 64 * 1024 * 1024
 

@@ -1,5 +1,6 @@
 // The built-in kinds of hooks. A kind has one row for each format of its sender, and the first row
-// that authenticates a delivery reads it. docs/reference/hooks.md names the source of each format.
+// that authenticates a delivery reads it. docs/reference/hooks.md names the source of each format,
+// and what each sender does in a retry.
 
 import type { Sender } from './hook-sender.ts'
 
@@ -29,8 +30,9 @@ const V0: Sender = {
 
 const GITLAB: Sender = {
   type: ['{field:object_kind|event_name}', '{field:object_attributes.action}'],
-  // Recursive webhooks share their X-Gitlab-Event-UUID.
-  on_conflict: 'store',
+  // A resend takes its body from GitLab's log, in which mail addresses are redacted.
+  on_conflict: 'ignore',
+  timeout_ms: 10_000,
 }
 
 const TWILIO_BODIES: readonly Sender[] = [
@@ -80,7 +82,11 @@ export const KINDS = {
     {
       ...GITLAB,
       token_header: 'x-gitlab-token',
-      id: '{header:webhook-id|idempotency-key|x-gitlab-event-uuid}',
+      id: [
+        '{header:webhook-id|idempotency-key}',
+        // Recursive webhooks share it.
+        { id: '{header:x-gitlab-event-uuid}', on_conflict: 'store' },
+      ],
     },
   ],
   stripe: [
@@ -141,6 +147,9 @@ export const KINDS = {
       type: '{field:event.type}',
       // `app_rate_limited`, slash commands and interactions.
       type_without_id: '{field:type}',
+      // Slack shows any other response to a command, and takes it for the failure of a form.
+      reply_without_id: '',
+      probe_if: '{field:ssl_check}=1',
       challenge: '{field:challenge}',
       challenge_if: '{field:type}=url_verification',
       challenge_reply: { challenge: '{challenge}' },
@@ -151,6 +160,8 @@ export const KINDS = {
       ...V0,
       signature_header: 'x-zm-signature',
       time: '{header:x-zm-request-timestamp}',
+      // Zoom retries for 85 minutes, and does not promise to sign again.
+      time_skew_sec: 2 * 3_600,
       id: '{hash}',
       type: '{field:event}',
       challenge: '{field:payload.plainToken}',
@@ -163,6 +174,11 @@ export const KINDS = {
       ...HUB,
       split: [`${WHATSAPP}.messages`, `${WHATSAPP}.statuses`, 'entry.messaging', 'entry.standby'],
       keep_envelope: true,
+      // A customer with a username can lack a phone number.
+      envelope_match: {
+        'contacts.wa_id': ['from', 'recipient_id'],
+        'contacts.user_id': ['from_user_id', 'recipient_user_id'],
+      },
       // A status has the id of its message. `entry.time` is that of the delivery, so it is hashed
       // only where nothing else tells two changes apart.
       id: [

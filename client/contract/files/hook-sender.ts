@@ -32,6 +32,15 @@ const oneOf = <const Values extends readonly string[]>(values: Values) =>
 const template = (...more: Origin[]) =>
   checkedText((value) => templateFault(value, ['header', 'field', 'query', ...more]), TEXT)
 const positive = z.int('must be a whole number').positive('must be more than 0')
+const onConflict = oneOf(['warn', 'ignore', 'store'])
+const idTemplate = template('hash', 'if')
+const idWithRule = z.strictObject({ id: idTemplate, on_conflict: onConflict })
+const ids = z.union(
+  [idTemplate, z.array(z.union([idTemplate, idWithRule])).min(1, 'is empty')],
+  `${TEXT}, or a list of texts and of objects with id and on_conflict`,
+)
+const condition = template().refine((value) => /\}=[^{}]+$/.test(value), 'must end with }=VALUE')
+const MATCH_FAULT = 'must be an object such as {"contacts.id":"from"}'
 
 export const senderFields = z
   .object({
@@ -54,30 +63,34 @@ export const senderFields = z
     form_field: word,
     split: oneOrMore(text().regex(/^(\.|[^.]+(\.[^.]+)*)$/, PATH_FAULT), PATH_FAULT),
     keep_envelope: z.boolean('must be true or false'),
+    envelope_match: z.record(z.string().regex(/^[^.]+\.[^.]+$/), paths, MATCH_FAULT),
     id_header: header,
     id_field: path,
-    id: oneOrMore(template('hash', 'if'), TEXT),
+    id: ids,
     type_header: header,
     type_field: path,
     type: oneOrMore(template(), TEXT),
     type_without_id: oneOrMore(template(), TEXT),
     source: template(),
-    on_conflict: oneOf(['warn', 'ignore', 'store']),
+    on_conflict: onConflict,
 
     challenge: template(),
-    challenge_if: template().refine((value) => /\}=[^{}]+$/.test(value), 'must end with }=VALUE'),
+    challenge_if: condition,
     challenge_token: template(),
     challenge_reply: z.record(
       z.string(),
       oneOf(['{challenge}', '{signature}']),
       'must be an object',
     ),
+    probe_if: condition,
     reply_xml: word,
+    reply_without_id: text(),
     timeout_ms: positive,
   })
   .partial()
 
 export type Sender = Readonly<z.output<typeof senderFields>>
+export type OnConflict = z.output<typeof onConflict>
 export type SenderField = keyof Sender
 export const SENDER_FIELDS = Object.keys(senderFields.shape) as SenderField[]
 
@@ -95,7 +108,14 @@ export function templatesOf(sender: Sender, role: 'id' | 'type'): Template[] {
     const name = sender[`${role}_${origin}`]
     if (name !== undefined) return [[{ origin, names: [name] }]]
   }
-  return listOf(sender[role]).map(templateOf)
+  const entries = [sender[role] ?? []].flat()
+  return entries.map((one) => templateOf(typeof one === 'string' ? one : one.id))
+}
+
+/** What another body means for an id from the template at this place of `templatesOf`. */
+export function onConflictOf({ id, on_conflict = 'warn' }: Sender, place: number): OnConflict {
+  const entry = [id].flat()[place]
+  return typeof entry === 'object' ? entry.on_conflict : on_conflict
 }
 
 const SECRET_FORMS = {
@@ -157,6 +177,7 @@ const NEEDS: { readonly [Field in SenderField]?: readonly SenderField[] } = {
   body_hash: SIGNATURES,
   time: SIGNATURES,
   keep_envelope: ['split'],
+  envelope_match: ['keep_envelope'],
   challenge_if: ['challenge'],
   challenge_token: ['challenge'],
   challenge_reply: ['challenge'],
@@ -216,9 +237,11 @@ function splitFaults(sender: Sender): Fault[] {
   const faults: Fault[] = []
   const isOwn = (id: Template) =>
     placeholdersOf(id).some(({ origin }) => origin === 'field' || origin === 'hash')
-  if (!templatesOf(sender, 'id').every(isOwn))
+  const templates = templatesOf(sender, 'id')
+  if (!templates.every(isOwn))
     faults.push(['split', 'needs an id from the body, or all events of a delivery would share one'])
-  if (sender.on_conflict === 'store') faults.push(['split', 'excludes on_conflict store'])
+  if (templates.some((_, place) => onConflictOf(sender, place) === 'store'))
+    faults.push(['split', 'excludes on_conflict store'])
   return faults
 }
 

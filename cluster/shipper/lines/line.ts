@@ -11,7 +11,6 @@
 // a block of 256, NUMBER counts within the block, and CHECK has the first 32 bits of the line's own HASH.
 
 import { hash } from 'node:crypto'
-import { REQUEST_LIMITS } from '../../../client/contract/api/limits.ts'
 import type { RawLine } from '../../commands/input/lines.ts'
 import type { Parsed } from './line-parser.ts'
 
@@ -48,8 +47,8 @@ export interface Line extends BothIds {
   readonly fault: string | undefined
 }
 
-/** Nodes would refuse an event with a longer line. */
-export const LINE_BYTES_MAX = REQUEST_LIMITS.eventBytesMax
+/** The ids of a longer line and of all after it depend on this number, so it must never change. */
+export const LINE_BYTES_MAX = 1024 * 1024
 const HASH_HEX_DIGITS = 32
 const CHECK_HEX_DIGITS = 8
 const BLOCK_LINES = 256

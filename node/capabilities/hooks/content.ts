@@ -1,14 +1,16 @@
 // What the body of a delivery holds: the payload of its event, and the fields that have its id and type.
 
 import { isUtf8 } from 'node:buffer'
-import { parse } from 'node:querystring'
-import { isObject } from '../../../client/contract/is-object.ts'
+import { type ParsedUrlQuery, parse } from 'node:querystring'
 import { unescaped } from '../../../client/contract/logs/log-text.ts'
+import { isJson, jsonTextOf, scalarOf, textsIn } from './json-parts.ts'
 
 export interface Content {
-  /** JSON texts that could be the payload, the most faithful first. */
-  readonly payloads: readonly (() => string)[]
-  /** Members that could follow the last payload, which wraps the body, so that a search finds its text. */
+  /** The payload of a body that is JSON. */
+  readonly json: string | undefined
+  /** Payloads that have the body in a string, the most faithful first. */
+  readonly wrappers: readonly (() => string)[]
+  /** Members that could follow a payload that wraps the body in a string, so that a search finds its text. */
   readonly decoded: () => string[]
   /** Numbers come as their digits. */
   readonly field: (path: string) => string | undefined
@@ -16,30 +18,52 @@ export interface Content {
 
 const FORM = /^[^\s=&]+=\S*\s?$/
 const FORM_PART_LENGTH = 2_048
+/** A decoded form takes a hundred bytes of heap for each field. */
+const DECODED_BYTES_MAX = 1024 * 1024
 const REPLACEMENT = '\ufffd'
 
 /** The value of this field, if the body is a form that begins with it, or else the body. */
 export function unwrapped(body: Buffer, name: string): Buffer {
   if (body.toString('latin1', 0, name.length + 1) !== `${name}=`) return body
-  const value = bytesOfField(body.toString('latin1'), name)
+  const value = bytesOfField(spaced(body).toString('latin1'), name)
   return value === undefined ? body : Buffer.from(value, 'latin1')
 }
 
 export function contentOf(body: Buffer): Content {
-  const text = body.toString()
-  const { payloads, field } = contentOfText(text, (name) => fieldOfForm(text, name))
+  const isText = isUtf8(body)
+  const asString = () => JSON.stringify({ body: body.toString() })
+  // Escapes can make a text six times as long, and base64 adds only a third.
   const asBase64 = () => JSON.stringify({ body: body.toString('base64'), encoding: 'base64' })
-  return {
-    payloads: isUtf8(body) ? payloads : [asBase64],
-    decoded: () => decodedOf(text, isUtf8(body)),
-    field: (path) => {
-      const value = field(path)
-      if (!value?.includes(REPLACEMENT)) return value
-      // Every byte that is not UTF-8 has become the same character, so two ids could be one.
-      const bytes = body.toString('latin1').replace(/^\xef\xbb\xbf/, '')
-      return utf8Of(contentOfText(bytes, (name) => bytesOfField(bytes, name)).field(path)) ?? value
-    },
-  }
+  const wrappers = isText ? [asString, asBase64] : [asBase64]
+  const decoded = () => (body.length > DECODED_BYTES_MAX ? [] : decodedOf(body.toString(), isText))
+  const bytes = jsonTextOf(body)
+  if (!isJson(bytes)) return { json: undefined, wrappers, decoded, field: fieldsOfForm(body) }
+
+  const text = isText ? body.toString().replace(/^\ufeff/, '') : undefined
+  const textOf = textsIn(bytes)
+  const field = (path: string) => distinct(scalarOf(textOf(path)), () => JSON.parse(textOf(path)!))
+  return { json: text && (bytes[0] === '{' ? text : `{"body":${text}}`), wrappers, decoded, field }
+}
+
+function fieldsOfForm(body: Buffer): Content['field'] {
+  const form = spaced(body)
+  const text = form.toString()
+  return (name) =>
+    distinct(textOrNothing(fieldOfForm(text, name)), () =>
+      bytesOfField(form.toString('latin1'), name),
+    )
+}
+
+/** Every byte that is not UTF-8 has become the same character in `value`, so two ids could be one. */
+function distinct(value: string | undefined, bytes: () => string | undefined): string | undefined {
+  return value?.includes(REPLACEMENT) ? (utf8Of(bytes()) ?? value) : value
+}
+
+/** A form with a space for each `+`. Node's parsers take 32 bytes of heap for each that they meet. */
+export function spaced(form: Buffer): Buffer {
+  const copy = Buffer.from(form)
+  for (let at = 0; at < copy.length; at++) if (copy[at] === 0x2b) copy[at] = 0x20
+  return copy
 }
 
 /** The most useful first. `isStored`: the payload has this text already. */
@@ -68,69 +92,33 @@ function formJson(form: string, nests: boolean): string {
   return `{${members}}`
 }
 
-function isJsonObject(text: string): boolean {
-  try {
-    return text.startsWith('{') && isObject(JSON.parse(text))
-  } catch {
-    return false
-  }
-}
+const isJsonObject = (text: string): boolean => text.startsWith('{') && isJson(text)
 
-function contentOfText(text: string, ofForm: (name: string) => unknown): Omit<Content, 'decoded'> {
-  const asString = () => JSON.stringify({ body: text })
-  const json = text.replace(/^\ufeff/, '')
-  let document: unknown
-  try {
-    document = JSON.parse(json)
-  } catch {
-    return { payloads: [asString], field: (name) => textOrNothing(ofForm(name)) }
-  }
-  return {
-    payloads: [() => (isObject(document) ? json : `{"body":${json}}`), asString],
-    field: (path) => {
-      const value = valueAt(document, path)
-      if (typeof value !== 'number') return textOrNothing(value)
-      return textOrNothing(valueAt(JSON.parse(numbersQuoted(json)), path))
-    },
-  }
-}
-
-/** In parts, because URLSearchParams takes quadratic time for pairs without `=`. */
-export function fieldOfForm(form: string, name: string): string | null {
+/** URLSearchParams takes quadratic time for pairs without `=`, and a parsed form much memory. */
+function* partsOfForm(form: string): Generator<string> {
   for (let from = 0, to = 0; from < form.length; from = to) {
     to = form.indexOf('&', from + FORM_PART_LENGTH)
     if (to === -1) to = form.length
-    const value = new URLSearchParams(form.slice(from, to)).get(name)
-    if (value !== null) return value
+    yield form.slice(from, to)
   }
-  return null
+}
+
+export function fieldOfForm(form: string, name: string): string | undefined {
+  return partsOfForm(form)
+    .flatMap((part) => new URLSearchParams(part).getAll(name))
+    .next().value
 }
 
 /** The form and the result have one character for each byte. */
 function bytesOfField(form: string, name: string): string | undefined {
-  return [parse(form, '&', '=', { decodeURIComponent: unescape, maxKeys: 0 })[name]].flat()[0]
+  return partsOfForm(form)
+    .flatMap((part) => [bytesOfForm(part)[name] ?? []].flat())
+    .next().value
 }
 
-/**
- * JSON.parse would round a long number, and two ids could become one. A reviver gets its digits, but
- * overflows the stack on a deep body. `json` must be valid.
- */
-function numbersQuoted(json: string): string {
-  let isInString = false
-  return json.replace(/\\.|"|-?\d[\d.eE+-]*/g, (token) => {
-    if (token === '"') isInString = !isInString
-    return isInString || token === '"' ? token : `"${token}"`
-  })
-}
-
-function valueAt(document: unknown, path: string): unknown {
-  let value = document
-  for (const name of path.split('.')) {
-    if (typeof value !== 'object' || value === null || !Object.hasOwn(value, name)) return undefined
-    value = (value as Record<string, unknown>)[name]
-  }
-  return value
-}
+/** Names and values have one character for each byte. */
+export const bytesOfForm = (form: string): ParsedUrlQuery =>
+  parse(form, '&', '=', { decodeURIComponent: unescape, maxKeys: 0 })
 
 export function textOrNothing(value: unknown): string | undefined {
   return typeof value === 'string' && value !== '' ? value : undefined

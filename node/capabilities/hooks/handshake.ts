@@ -1,4 +1,5 @@
-// A sender's test of a new URL, which wants its challenge back. The caller is authenticated first.
+// A sender's test of a new URL, which wants its challenge back. The caller is authenticated first,
+// except for a probe, which gets nothing.
 //
 // Zoom wants the challenge signed, with the key that also signs deliveries. HOOKS_FILE allows that only
 // if the caller's own signature covers the challenge, and if every hook with that key signs texts
@@ -12,13 +13,24 @@ import {
 import { filled, placeholdersOf, templateOf } from '../../../client/contract/files/hook-template.ts'
 import { type Hook, sendersOf } from '../../../client/contract/files/hooks-file.ts'
 import { SekaliError } from '../../../client/errors.ts'
+import { contentOf } from './content.ts'
 import { type Head, type LookUp, valuesOf } from './head.ts'
 import { macOf } from './signature.ts'
 import { type Authentic, matching } from './verify.ts'
 
+/** Anybody can send one, and it is parsed. */
+const PROBE_BYTES_MAX = 1_024
+
 /** The response: plain text, or the members of a JSON object. */
 export interface Handshake {
   readonly reply: string | Readonly<Record<string, string>>
+}
+
+/** Null unless the request is the sender's unsigned check of the connection. */
+export function handshakeOfProbe(hook: Hook, head: Head, body: Buffer): Handshake | null {
+  const isProbe = ({ probe_if }: Sender) =>
+    probe_if !== undefined && holds(probe_if, valuesOf(head, contentOf(body).field))
+  return body.length <= PROBE_BYTES_MAX && sendersOf(hook).some(isProbe) ? { reply: '' } : null
 }
 
 /** Null if the request is a delivery. */
@@ -51,10 +63,13 @@ export function handshakeOfGet(hook: Hook, head: Head): Handshake | null {
 function challengeOf({ challenge, challenge_if }: Sender, lookUp: LookUp): string | undefined {
   if (challenge === undefined) return undefined
   if (challenge_if === undefined) return filled(templateOf(challenge), lookUp)
-  const end = challenge_if.lastIndexOf('}') + 1
-  const found = filled(templateOf(challenge_if.slice(0, end)), lookUp)
-  if (found !== challenge_if.slice(end + '='.length)) return undefined
-  return filled(templateOf(challenge), lookUp) ?? ''
+  return holds(challenge_if, lookUp) ? (filled(templateOf(challenge), lookUp) ?? '') : undefined
+}
+
+/** `condition` is TEMPLATE=VALUE. */
+function holds(condition: string, lookUp: LookUp): boolean {
+  const end = condition.lastIndexOf('}') + 1
+  return filled(templateOf(condition.slice(0, end)), lookUp) === condition.slice(end + '='.length)
 }
 
 function replyOf({ challenge_reply }: Sender, challenge: string, sign: () => string): Handshake {

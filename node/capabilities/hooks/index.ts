@@ -34,7 +34,7 @@ const described = route('nothing', {
     'The body, of any media type, becomes the payload of an event in the topic `hooks.NAME.TYPE`. The example is ' +
     'for a hook of the kind github with the secret `example`.',
   path: { schema: z.object({ name: z.string() }), example: { name: 'code' } },
-  // Ignored, not refused: the URL is the sender's to decorate.
+  // Not refused: the URL is the sender's to decorate.
   query: { schema: z.object({}) },
   headers: {
     schema: z.object({
@@ -52,7 +52,8 @@ const described = route('nothing', {
   body: jsonOf(z.looseObject({}), { action: 'opened' }),
   answers: {
     200: {
-      description: 'The delivery is committed, now or earlier.',
+      description:
+        'The delivery is committed, now or earlier. A sender that would act on this receipt gets another response.',
       content: jsonOf(responseSchema, {
         topic: 'hooks.code.issues.opened',
         event_id: 'd-1',

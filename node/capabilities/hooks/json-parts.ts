@@ -1,6 +1,6 @@
 // Cuts JSON into its parts without parsing them, so numbers keep their digits, and a stranger's
 // body builds no objects. The texts have one character for each byte. Only the level that is cut is
-// checked. A megabyte of `{},` takes 7 ms, against 520 in JSON.parse with a reviver.
+// checked, except by `isJson`. A megabyte of `{},` takes 7 ms, against 520 in JSON.parse with a reviver.
 
 import { endOfPart, endOfString, isOpening } from '../../../client/contract/json-text.ts'
 
@@ -13,6 +13,8 @@ export interface Part {
 }
 
 const isSpace = (code: number) => code === 0x20 || code === 0x0a || code === 0x0d || code === 0x09
+
+const LITERAL = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y
 
 export function jsonTextOf(body: Buffer): string {
   const text = body.toString('latin1')
@@ -51,6 +53,63 @@ export function textAt(json: string, path: string): string | undefined {
     throw error
   }
   return text
+}
+
+/** `textAt` for many paths, which cuts what they have in common only once. */
+export function textsIn(json: string): (path: string) => string | undefined {
+  const texts = new Map<string, string | undefined>([['', json]])
+  const textOf = (path: string): string | undefined =>
+    texts.getOrInsertComputed(path, () => {
+      const dot = path.lastIndexOf('.')
+      return textAt(textOf(path.slice(0, Math.max(dot, 0))) ?? '', path.slice(dot + 1))
+    })
+  return textOf
+}
+
+/** Whether JSON.parse would take it. That needs 20 bytes of heap for each byte of `{},`. */
+export function isJson(json: string): boolean {
+  /** The code of the bracket that closes each open level. */
+  const closers = new Uint8Array(json.length)
+  let [at, depth] = [0, 0]
+  const skip = (code: number): boolean => {
+    while (isSpace(json.charCodeAt(at))) at++
+    if (json.charCodeAt(at) !== code) return false
+    at++
+    return true
+  }
+  const skipString = (): boolean => {
+    if (!skip(0x22)) return false
+    const start = at - 1
+    at = endOfString(json, start) + 1
+    return parsed(json.slice(start, at)) !== undefined
+  }
+  for (;;) {
+    if (closers[depth - 1] === 0x7d && !(skipString() && skip(0x3a))) return false
+    const closer = skip(0x7b) ? 0x7d : skip(0x5b) ? 0x5d : null
+    if (closer !== null) {
+      if (!skip(closer)) {
+        closers[depth++] = closer
+        continue
+      }
+    } else if (json[at] === '"') {
+      if (!skipString()) return false
+    } else {
+      LITERAL.lastIndex = at
+      if (!LITERAL.test(json)) return false
+      at = LITERAL.lastIndex
+    }
+    while (depth > 0 && skip(closers[depth - 1]!)) depth--
+    if (depth === 0) return trimmed(json, at, json.length) === ''
+    if (!skip(0x2c)) return false
+  }
+}
+
+function parsed(string: string): string | undefined {
+  try {
+    return JSON.parse(string)
+  } catch {
+    return undefined
+  }
 }
 
 /** A string's content, or a number's digits. */

@@ -5,9 +5,14 @@
 // be a payload as it is gets wrapped, and what cannot be an id is hashed.
 
 import { hash } from 'node:crypto'
-import type { ErrorCode } from '../../../client/contract/api/error-codes.ts'
 import { nameFault, topicFault } from '../../../client/contract/api/topic.ts'
-import { listOf, type Sender, templatesOf } from '../../../client/contract/files/hook-sender.ts'
+import {
+  listOf,
+  type OnConflict,
+  onConflictOf,
+  type Sender,
+  templatesOf,
+} from '../../../client/contract/files/hook-sender.ts'
 import { filled, templateOf } from '../../../client/contract/files/hook-template.ts'
 import { type Hook, topicOfHook } from '../../../client/contract/files/hooks-file.ts'
 import type { SekaliError } from '../../../client/errors.ts'
@@ -20,17 +25,17 @@ import { type PublishOptions, readPublish } from '../../front/ingest/read-publis
 import { withSource } from '../../front/ingest/renamed.ts'
 import {
   type EncodedEvents,
-  FINGERPRINT_AT,
-  FINGERPRINT_BYTES,
   joined,
   KEY_FROM_FINGERPRINT,
   KEY_FROM_ID,
 } from '../../machine/formats/command.ts'
 import { type Content, contentOf, textOrNothing, unwrapped } from './content.ts'
-import { type Handshake, handshakeOfPost } from './handshake.ts'
+import { type Handshake, handshakeOfPost, handshakeOfProbe } from './handshake.ts'
 import { type Head, type LookUp, valuesOf } from './head.ts'
 import { jsonTextOf, scalarOf, textAt } from './json-parts.ts'
-import { checkSize, split } from './split.ts'
+import { eventOf, takeFingerprint } from './payload.ts'
+import { queryOf } from './query.ts'
+import { checkSize, type SplitLimits, split } from './split.ts'
 import { verify } from './verify.ts'
 
 export interface DeliveryOptions extends Omit<PublishOptions, 'format'>, Head {
@@ -39,7 +44,17 @@ export interface DeliveryOptions extends Omit<PublishOptions, 'format'>, Head {
   readonly unpackedBytesMax: number
 }
 
+interface Authenticated extends DeliveryOptions {
+  readonly sender: Sender
+  /** As JSON; see `queryOf`. */
+  readonly ownQuery: string | undefined
+}
+
 interface Events extends EncodedEvents {
+  /** For each event. */
+  readonly onConflict: readonly OnConflict[]
+  /** Of a delivery with one event: it has no id, and the sender is known for that. */
+  readonly isAnonymous?: boolean
   /** The first event that should have had an id, and got the hash of its body instead. */
   readonly placeWithoutId: number | null
   /** With the `source_field` in its fingerprint, as an import without `key_from` would have stored it. */
@@ -59,33 +74,43 @@ export const DELIVERY_READER: Reader<DeliveryOptions, Delivery | Handshake> = {
 function readDelivery(bytes: Uint8Array, options: DeliveryOptions): Delivery | Handshake {
   const { hook, limits, receivedAtMs } = options
   const sent = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+  const probe = handshakeOfProbe(hook, options, sent)
+  if (probe !== null) return probe
   const whole = unpack(sent, options)
   const authentic = verify(hook, options, [...new Set([sent, whole])], receivedAtMs)
 
   const { sender } = authentic
+  const delivery = { ...options, sender, ownQuery: queryOf(hook, sender, options) }
   const body = sender.form_field === undefined ? whole : unwrapped(whole, sender.form_field)
   if (sender.split !== undefined) {
     const field = (path: string) => scalarOf(textAt(jsonTextOf(body), path))
     const handshake = handshakeOfPost(authentic, valuesOf(options, field))
-    return handshake ?? { ...readBatch(body, sender, options), sender }
+    return handshake ?? { ...readBatch(body, delivery), sender }
   }
   if (body.length > limits.eventBytesMax) throw eventTooLarge(0, limits.eventBytesMax)
   const content = contentOf(body)
   const handshake = handshakeOfPost(authentic, valuesOf(options, content.field))
-  return handshake ?? { ...readEvent(body, content, sender, options), sender }
+  return handshake ?? { ...readEvent(body, content, delivery), sender }
 }
 
-function readBatch(body: Buffer, sender: Sender, options: DeliveryOptions): Events {
-  const { batchEventsMax, eventBytesMax } = options.limits
-  const limits = { eventsMax: batchEventsMax, bytesMax: options.unpackedBytesMax }
+function readBatch(body: Buffer, delivery: Authenticated): Events {
+  const { batchEventsMax, eventBytesMax } = delivery.limits
+  const limits = { eventsMax: batchEventsMax, bytesMax: delivery.unpackedBytesMax }
   const events: Uint8Array[] = []
+  const onConflict: OnConflict[] = []
   let placeWithoutId: number | null = null
   let bytes = 0
-  for (const [place, part] of split(body, sender, limits).entries()) {
+  const undivided = withWholeEnvelopes(body, delivery.sender, limits)
+  for (const [place, part] of split(body, delivery.sender, limits).entries()) {
     try {
       if (part.length > eventBytesMax) throw eventTooLarge(place, eventBytesMax)
-      const event = readEvent(part, contentOf(part), sender, options)
+      const event = readEvent(part, contentOf(part), delivery)
+      const whole = undivided[place] ?? part
+      // With room for the names, so that only the event itself can be too large.
+      if (!whole.equals(part) && whole.length < eventBytesMax / 2)
+        takeFingerprint(event, readEvent(whole, contentOf(whole), delivery))
       if (event.placeWithoutId !== null) placeWithoutId ??= place
+      onConflict.push(...event.onConflict)
       bytes += event.bytes.length
       checkSize(events.push(event.bytes), bytes, limits)
     } catch (error) {
@@ -93,21 +118,31 @@ function readBatch(body: Buffer, sender: Sender, options: DeliveryOptions): Even
       throw isTooLarge ? eventTooLarge(place, eventBytesMax) : error
     }
   }
-  return { count: events.length, bytes: joined(events), placeWithoutId }
+  return { count: events.length, bytes: joined(events), onConflict, placeWithoutId }
 }
 
-function readEvent(
-  body: Buffer,
-  { payloads, decoded, field }: Content,
-  sender: Sender,
-  options: DeliveryOptions,
-): Events {
-  const { hook, limits, receivedAtMs } = options
-  const ofRequest = valuesOf(options, field)
-  const lookUp: LookUp = (origin, name) =>
-    origin === 'hash' ? hashOf(body, name) : ofRequest(origin, name)
-  let id: string | undefined
-  for (const template of templatesOf(sender, 'id')) id ??= filled(template, lookUp)
+/**
+ * An event has the fingerprint that it would have without `envelope_match`, so that a redelivery is
+ * no conflict with one that was stored so. Empty if no commit could have held such events.
+ */
+function withWholeEnvelopes(body: Buffer, sender: Sender, limits: SplitLimits): Buffer[] {
+  const { envelope_match, ...rest } = sender
+  try {
+    return envelope_match === undefined ? [] : split(body, rest, limits)
+  } catch (error) {
+    if ((error as SekaliError).code !== 'batch_too_large') throw error
+    return []
+  }
+}
+
+function readEvent(body: Buffer, content: Content, delivery: Authenticated): Events {
+  const { hook, sender, ownQuery, limits, receivedAtMs } = delivery
+  const ofRequest = valuesOf(delivery, content.field)
+  const lookUp: LookUp = (origin, name) => {
+    if (origin !== 'hash') return ofRequest(origin, name)
+    return name === '' ? hashOfCall(body, ownQuery) : hashOfPart(body, name)
+  }
+  const { id, onConflict } = idOf(sender, lookUp)
   const isAnonymous = id === undefined && sender.type_without_id !== undefined
   const types = isAnonymous
     ? listOf(sender.type_without_id).map(templateOf)
@@ -118,68 +153,47 @@ function readEvent(
       hook,
       types.map((type) => filled(type, lookUp)),
     ),
-    event_id: id === undefined ? hash('sha256', body) : fitting(id),
+    event_id: id === undefined ? hashOfCall(body, ownQuery) : fitting(id),
     ...(source !== undefined && nameFault(source) === null && { source }),
   }
   const placeWithoutId = id === undefined && !isAnonymous ? 0 : null
-  const encode = (payload: string, head = JSON.stringify(names)) => {
-    const event = Buffer.from(`${head.slice(0, -1)},"payload":${payload}}`)
-    return readPublish(event, { format: 'json', limits, receivedAtMs })
-  }
-  const event = eventOf(payloads, decoded, encode)
+  const encoded = (head: object) =>
+    eventOf(content, ownQuery, (payload) => {
+      if (payload.length > limits.eventBytesMax) throw eventTooLarge(0, limits.eventBytesMax)
+      const event = Buffer.from(`${JSON.stringify(head).slice(0, -1)},"payload":${payload}}`)
+      return readPublish(event, { format: 'json', limits, receivedAtMs })
+    })
+  const event = encoded(names)
   // It stays out of the fingerprint, so that a redelivery is a duplicate whatever the setting was.
   const chosen = listOf(hook.source_field)
-    .map(field)
+    .map(content.field)
     .find((one) => one !== undefined)
   const named = chosen === undefined ? event : withSource(event, fitting(chosen))
-  const delivery = { ...named, placeWithoutId }
-  if (sender.on_conflict === 'ignore') setKeyRule(delivery, KEY_FROM_ID)
-  else if (chosen !== undefined) setKeyRule(delivery, KEY_FROM_FINGERPRINT)
-  if (chosen === undefined || sender.on_conflict !== 'store') return delivery
-  const head = JSON.stringify({ ...names, source: fitting(chosen) })
-  return { ...delivery, asImported: eventOf(payloads, decoded, (payload) => encode(payload, head)) }
+  const read = { ...named, onConflict: [onConflict], isAnonymous, placeWithoutId }
+  if (onConflict === 'ignore') setKeyRule(read, KEY_FROM_ID)
+  else if (chosen !== undefined) setKeyRule(read, KEY_FROM_FINGERPRINT)
+  if (chosen === undefined || onConflict !== 'store') return read
+  return { ...read, asImported: encoded({ ...names, source: fitting(chosen) }) }
 }
 
-/** Of the body, or of the JSON text at a path in it. */
-function hashOf(body: Buffer, path: string): string | undefined {
-  if (path === '') return hash('sha256', body)
+/** By the first template that the delivery fills. */
+function idOf(sender: Sender, lookUp: LookUp): { id?: string; onConflict: OnConflict } {
+  for (const [place, template] of templatesOf(sender, 'id').entries()) {
+    const id = filled(template, lookUp)
+    if (id !== undefined) return { id, onConflict: onConflictOf(sender, place) }
+  }
+  return { onConflict: sender.on_conflict ?? 'warn' }
+}
+
+function hashOfCall(body: Buffer, query: string | undefined): string {
+  const ofBody = hash('sha256', body)
+  return query === undefined ? ofBody : hash('sha256', ofBody + query)
+}
+
+/** Of the JSON text at a path in the body. */
+function hashOfPart(body: Buffer, path: string): string | undefined {
   const text = textAt(jsonTextOf(body), path)
   return text && hash('sha256', Buffer.from(text, 'latin1'))
-}
-
-/** With the first payload that an event can have. */
-function eventOf(
-  payloads: Content['payloads'],
-  decoded: Content['decoded'],
-  encode: (payload: string) => EncodedEvents,
-): EncodedEvents {
-  const attempt = (payload: string, ...excused: ErrorCode[]) => {
-    try {
-      return encode(payload)
-    } catch (error) {
-      // Nested too deeply, or with half a surrogate pair.
-      if (!['invalid_event', ...excused].includes((error as SekaliError).code)) throw error
-      return null
-    }
-  }
-  for (const payload of payloads.slice(0, -1)) {
-    const event = attempt(payload())
-    if (event !== null) return event
-  }
-  const wrapper = payloads.at(-1)!()
-  const event = encode(wrapper)
-  for (const member of decoded()) {
-    const bytes = attempt(`${wrapper.slice(0, -1)},${member}}`, 'event_too_large')?.bytes
-    // The member only restates the body, and events of older releases lack it. So it is no part of the fingerprint.
-    if (bytes === undefined) continue
-    bytes.set(
-      event.bytes.subarray(FINGERPRINT_AT, FINGERPRINT_AT + FINGERPRINT_BYTES),
-      FINGERPRINT_AT,
-    )
-    setKeyRule({ count: 1, bytes }, KEY_FROM_FINGERPRINT)
-    return { count: 1, bytes }
-  }
-  return event
 }
 
 /** A body that is not what its header says stays as it is: a proxy may have unpacked it. */

@@ -26,6 +26,7 @@ const PATIENCE_MS_DEFAULT = 5_000
 const SHARE_OF_PATIENCE = 0.8
 /** After a slow upload, the sender may be gone, but its delivery is still worth storing. */
 const COMMIT_MS_MIN = 500
+const PLAIN_TEXT = { 'content-type': 'text/plain; charset=utf-8' }
 
 export class Receiver {
   readonly #node: Node
@@ -71,8 +72,7 @@ export class Receiver {
     // The caller chooses the text, and on the client port it has the origin of the node's pages.
     const headers = { 'x-content-type-options': 'nosniff', 'cache-control': 'no-store' }
     if (typeof reply !== 'string') return responseOf({ body: JSON.stringify(reply), headers })
-    const type = { 'content-type': 'text/plain; charset=utf-8' }
-    return responseOf({ body: reply, headers: { ...headers, ...type } })
+    return responseOf({ body: reply, headers: { ...headers, ...PLAIN_TEXT } })
   }
 
   async #store(hook: Hook, env: Env['Bindings'], held: RequestMemory): Promise<Response> {
@@ -92,26 +92,31 @@ export class Receiver {
       return 'reply' in read ? [] : [read]
     })
     if ('reply' in read) return this.#reply(hook, read)
-    const { asImported, sender } = read
+    const { asImported, sender, onConflict } = read
     if (asImported && ingested!.outcome.flags[0] === CONFLICT)
       [ingested] = await commit(async () => [asImported])
-    if (sender.on_conflict === 'store' && ingested!.outcome.flags[0] === CONFLICT) {
+    if (onConflict[0] === 'store' && ingested!.outcome.flags[0] === CONFLICT) {
       const own = renamed(read, (id, fingerprint) => fitting(`${id}~${fingerprint}`))
       ;[ingested] = await commit(async () => [own])
     }
 
     const result = this.#report(hook, read, ingested!)
+    if (read.isAnonymous && sender.reply_without_id !== undefined)
+      return responseOf({ body: sender.reply_without_id, headers: PLAIN_TEXT })
     if (sender.reply_xml === undefined) return responseOf({ body: JSON.stringify(result) })
     return responseOf({ body: sender.reply_xml, headers: { 'content-type': 'text/xml' } })
   }
 
   /** Counts the delivery by the worst outcome of its events. */
-  #report(hook: Hook, { sender, placeWithoutId }: Delivery, ingested: Ingested): object {
-    const { batch, firstConflict } = ingested
-    const { accepted, count } = ingested.outcome
+  #report(hook: Hook, delivery: Delivery, ingested: Ingested): object {
+    const { sender, onConflict, placeWithoutId } = delivery
+    const { batch } = ingested
+    const { accepted, count, flags } = ingested.outcome
     const outcome = accepted > 0 || count === 0 ? 'accepted' : 'duplicate'
-    if (firstConflict !== undefined && sender.on_conflict !== 'ignore')
-      this.#deliveries.warn(hook.name, 'conflict', { ...firstConflict })
+    const lost = flags.findIndex(
+      (flag, place) => flag === CONFLICT && onConflict[place] !== 'ignore',
+    )
+    if (lost !== -1) this.#deliveries.warn(hook.name, 'conflict', { ...idAt(batch, lost) })
     else if (placeWithoutId !== null)
       this.#deliveries.warn(hook.name, 'no_id', { ...idAt(batch, placeWithoutId) })
     else this.#deliveries.count(hook.name, outcome)

@@ -2,7 +2,8 @@
 
 import { listOf, type Sender } from '../../../client/contract/files/hook-sender.ts'
 import { SekaliError } from '../../../client/errors.ts'
-import { jsonTextOf, partsOf, textAt } from './json-parts.ts'
+import { jsonTextOf, type Part, partsOf, textAt } from './json-parts.ts'
+import { matchOf, ownEntries } from './own-entries.ts'
 
 type Path = readonly string[]
 
@@ -10,6 +11,16 @@ export interface SplitLimits {
   readonly eventsMax: number
   /** Of all events together. Each has a copy of the envelope, so they can exceed the body. */
   readonly bytesMax: number
+}
+
+interface Splitting {
+  readonly sender: Sender
+  readonly limits: SplitLimits
+}
+
+/** A member of an object that has events, and their paths in it. */
+interface List extends Part {
+  readonly below: readonly Path[]
 }
 
 /** A body that is no JSON, or lacks the paths, stays whole. */
@@ -21,7 +32,7 @@ export function split(body: Buffer, sender: Sender, limits: SplitLimits): Buffer
   const texts: string[] = []
   let bytes = 0
   try {
-    for (const text of eventsIn(json, paths, sender.keep_envelope === true)) {
+    for (const text of eventsIn(json, paths, { sender, limits })) {
       bytes += text.length
       checkSize(texts.push(text), bytes, limits)
     }
@@ -58,33 +69,57 @@ function needEvents(json: string, paths: readonly string[]): void {
 }
 
 /** Each array on a path, and at its end, is unwound. */
-function* eventsIn(
-  json: string,
-  paths: readonly Path[],
-  keepsEnvelope: boolean,
-): Generator<string> {
-  if (json[0] !== '[') return yield* eventsBelow(json, paths, keepsEnvelope)
-  for (const { value } of partsOf(json)) yield* eventsBelow(value, paths, keepsEnvelope)
+function* eventsIn(json: string, paths: readonly Path[], splitting: Splitting): Generator<string> {
+  if (json[0] !== '[') return yield* eventsBelow(json, paths, splitting)
+  for (const { value } of partsOf(json)) yield* eventsBelow(value, paths, splitting)
 }
 
 function* eventsBelow(
   json: string,
   paths: readonly Path[],
-  keepsEnvelope: boolean,
+  splitting: Splitting,
 ): Generator<string> {
   if (json[0] !== '{' || paths.every(({ length }) => length === 0)) return yield json
-  const lists = []
+  const { sender } = splitting
+  const keepsEnvelope = sender.keep_envelope === true
+  const lists: List[] = []
+  const divided = new Map<string, Part>()
   let envelope = ''
   for (const member of partsOf(json)) {
-    const below = paths.filter(([first]) => first === member.name).map((path) => path.slice(1))
+    const { name, key, value } = member
+    const below = paths.filter(([first]) => first === name).map((path) => path.slice(1))
     // An envelope with only empty lists is an event, or its other fields would be lost.
-    const isList = below.length > 0 && !(keepsEnvelope && /^\[\s*\]$/.test(member.value))
+    const isList = below.length > 0 && !(keepsEnvelope && /^\[\s*\]$/.test(value))
     if (isList) lists.push({ ...member, below })
-    else if (keepsEnvelope) envelope += `${member.key}:${member.value},`
+    else if (value[0] === '[' && matchOf(sender, name).length > 0) divided.set(name, member)
+    else if (keepsEnvelope) envelope += `${key}:${value},`
   }
-  if (lists.length === 0) yield json
+  if (lists.length === 0) return yield json
+  const ownMembers = ownMembersOf([...divided.values()], lists, splitting)
   for (const { key, value, below } of lists) {
-    for (const event of eventsIn(value, below, keepsEnvelope))
-      yield keepsEnvelope ? `{${envelope}${key}:${event}}` : event
+    for (const event of eventsIn(value, below, splitting))
+      yield keepsEnvelope ? `{${envelope}${ownMembers(event)}${key}:${event}}` : event
   }
+}
+
+/** The returned function gives what an event gets of the `divided` members of its envelope. */
+function ownMembersOf(
+  divided: readonly Part[],
+  lists: readonly List[],
+  splitting: Splitting,
+): (event: string) => string {
+  if (divided.length === 0) return () => ''
+  const events: string[] = []
+  let bytes = 0
+  for (const { value, below } of lists) {
+    for (const event of eventsIn(value, below, splitting)) {
+      bytes += event.length
+      checkSize(events.push(event), bytes, splitting.limits)
+    }
+  }
+  const members = divided.map(({ name, key, value }) => {
+    const entriesOf = ownEntries(value, matchOf(splitting.sender, name), events)
+    return (event: string) => `${key}:${entriesOf(event)},`
+  })
+  return (event) => members.map((memberOf) => memberOf(event)).join('')
 }

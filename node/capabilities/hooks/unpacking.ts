@@ -9,7 +9,7 @@ import { OneAtATime } from '../../util/one-at-a-time.ts'
 import type { Handshake } from './handshake.ts'
 import { DELIVERY_READER, type Delivery, type DeliveryOptions } from './read-delivery.ts'
 
-/** About a second of work. */
+/** A few seconds of work. */
 const HOOK_UNPACKING_MAX = 128
 
 export class Unpacking {

@@ -2,8 +2,11 @@
 // and only if the sender's format names it.
 
 import { parse, stringify } from 'node:querystring'
+import { isDeepStrictEqual } from 'node:util'
+import { spaced } from './content.ts'
 import { type Head, type LookUp, valuesOf } from './head.ts'
-import { jsonTextOf, scalarOf, textAt } from './json-parts.ts'
+import { jsonTextOf, scalarOf, textsIn } from './json-parts.ts'
+import { parametersOf } from './query.ts'
 import { malformed } from './refusal.ts'
 
 /** They are sorted before the signature is checked. */
@@ -14,32 +17,22 @@ export class Unverified {
   /** What the sender may have signed. The last is not compressed. */
   readonly bodies: readonly Buffer[]
   readonly lookUp: LookUp
-  /** JSON texts, by their path. */
-  readonly #texts = new Map<string, string | undefined>()
+  #textOf: ((path: string) => string | undefined) | undefined
   #form: string | undefined
 
   constructor(head: Head, bodies: readonly Buffer[]) {
     this.head = head
     this.bodies = bodies
-    this.lookUp = valuesOf(head, (path) => scalarOf(this.#textAt(path)))
-  }
-
-  #textAt(path: string): string | undefined {
-    if (!this.#texts.has(path)) {
-      const dot = path.lastIndexOf('.')
-      const text =
-        path === ''
-          ? jsonTextOf(this.bodies.at(-1)!)
-          : textAt(this.#textAt(path.slice(0, Math.max(dot, 0))) ?? '', path.slice(dot + 1))
-      this.#texts.set(path, text)
-    }
-    return this.#texts.get(path)
+    this.lookUp = valuesOf(head, (path) => {
+      this.#textOf ??= textsIn(jsonTextOf(bodies.at(-1)!))
+      return scalarOf(this.#textOf(path))
+    })
   }
 
   /** Each name and its value, sorted, without separators. A repeated pair counts once. */
   form(): string {
     if (this.#form !== undefined) return this.#form
-    const text = this.bodies.at(-1)!.toString()
+    const text = spaced(this.bodies.at(-1)!).toString()
     if (text.split('&', HOOK_FORM_FIELDS_MAX + 1).length > HOOK_FORM_FIELDS_MAX)
       throw malformed({ noun: 'request', name: 'body' }, `at most ${HOOK_FORM_FIELDS_MAX} fields`)
     const fields = parse(text, '&', '=', { maxKeys: 0 })
@@ -62,7 +55,9 @@ export class Unverified {
     const { query = '' } = this.head
     // Every parameter must stay, or the signature would not cover the later ones.
     const anew = stringify(parse(query, '&', '=', { maxKeys: 0 }))
-    const queries = query === '' ? [''] : [`?${query}`, `?${anew}`]
+    // Bytes that are not UTF-8 do not survive that, so the signature would not cover them.
+    const isSame = isDeepStrictEqual(parametersOf(anew), parametersOf(query))
+    const queries = query === '' ? [''] : [`?${query}`, `?${isSame ? anew : query}`]
     return [...new Set(origins.flatMap((one) => queries.map((other) => `${one}${path}${other}`)))]
   }
 }

@@ -105,7 +105,8 @@ export class Receiver {
     format: Format,
     settings: Settings,
   ): Promise<ReadLogs> {
-    const { reading, limits, memory, wallMs } = this.#node
+    const { reading, memory, wallMs } = this.#node
+    const limits = { ...this.#node.limits, eventBytesMax: this.#node.limits.logRecordBytesMax }
     const options = { ...settings, format, limits, receivedAtMs: wallMs() }
     if (unpackedBytes <= READ_HERE_BYTES_MAX) {
       try {

@@ -15,8 +15,8 @@ export const CANONICAL_AT = SOURCE_AND_TOPIC_BYTES_MAX
 const CANONICAL_GROWTH_MAX = Math.ceil(String(1e20).length / '1e20'.length)
 
 /**
- * Requests share this buffer, so never `await` while a scanner is in use. It is enough for events of
- * 1 MiB, and takes memory only as far as it has been written.
+ * Requests share this buffer, so never `await` while a scanner is in use. It is enough for values of
+ * 1 MiB and for most larger ones, and takes memory only as far as it has been written.
  */
 const SHARED_OUT = Buffer.allocUnsafeSlow(13 * 1024 * 1024)
 
@@ -53,23 +53,35 @@ export class JsonScanner {
   /** Write the copy as the first releases did, which rounded long numbers. */
   roundsNumbers = false
   #hasLineBreaks = false
-  readonly out: Buffer
+  out: Buffer
   outEnd = CANONICAL_AT
 
   /** A stack, with three numbers for each member: where its name begins and ends, and where it ends. */
   readonly #members: number[] = []
   #membersEnd = 0
   readonly #valueBytesMax: number
+  /** Of the longest value that this text can have within that limit. */
+  readonly #valueBytes: number
 
   constructor(text: Uint8Array, valueBytesMax: number) {
     checkEncoding(text)
     this.text = text
     this.at = startOf(text)
     this.#valueBytesMax = valueBytesMax
-    const copyBytes = CANONICAL_GROWTH_MAX * Math.min(text.length, valueBytesMax)
+    this.#valueBytes = Math.min(text.length, valueBytesMax)
+    this.out = SHARED_OUT
+    this.#leaveSharedIfTight()
+  }
+
+  /** Afterwards, `out` has room to sort its content, or for the rest of a value that does not grow. */
+  #leaveSharedIfTight(): void {
+    if (this.out !== SHARED_OUT || 2 * this.outEnd + this.#valueBytes <= SHARED_OUT.length) return
+    const copyBytes = CANONICAL_GROWTH_MAX * this.#valueBytes
     const sortingBytes = copyBytes
     const outBytes = CANONICAL_AT + copyBytes + sortingBytes
-    this.out = outBytes <= SHARED_OUT.length ? SHARED_OUT : Buffer.allocUnsafe(outBytes)
+    if (outBytes <= SHARED_OUT.length) return
+    this.out = Buffer.allocUnsafe(outBytes)
+    SHARED_OUT.copy(this.out, 0, 0, this.outEnd)
   }
 
   skipSpace(): void {
@@ -230,14 +242,14 @@ export class JsonScanner {
 
   #sortMembers(firstMember: number, objectStart: number): void {
     const members = this.#members
-    const { out } = this
     let isSorted = true
     for (let m = firstMember + 3; m < this.#membersEnd && isSorted; m += 3) {
-      isSorted = compareKeys(out, members, m - 3, m) < 0
+      isSorted = compareKeys(this.out, members, m - 3, m) < 0
     }
     if (isSorted) return
 
-    this.#refuseIfTooLarge()
+    this.#makeRoom()
+    const { out } = this
     const unsortedAt = this.outEnd
     const shift = unsortedAt - objectStart
     out.copyWithin(unsortedAt, objectStart, this.outEnd)
@@ -288,11 +300,11 @@ export class JsonScanner {
   #canonicalString(): void {
     if (this.#plainString()) return
     this.string()
+    if (this.#stringNeedsRewriting) this.#makeRoom()
     const text = this.text
     const out = this.out
     let to = this.outEnd
     if (this.#stringNeedsRewriting) {
-      this.#refuseIfTooLarge()
       const raw = viewOf(text).toString('utf8', this.stringStart - 1, this.at)
       to += out.write(JSON.stringify(JSON.parse(raw)), to)
     } else {
@@ -369,7 +381,7 @@ export class JsonScanner {
     if (isCanonical) {
       for (let i = start; i < at; i++) this.out[this.outEnd++] = text[i]!
     } else {
-      this.#refuseIfTooLarge()
+      this.#makeRoom()
       const source = viewOf(text).toString('latin1', start, at)
       this.outEnd += this.out.write(this.#canonicalNumber(source), this.outEnd, 'latin1')
     }
@@ -384,7 +396,8 @@ export class JsonScanner {
   }
 
   /** Call this before `out.write()` and `copy()`, because they fail if `out` is full. Its second half is for sorting. */
-  #refuseIfTooLarge(): void {
+  #makeRoom(): void {
+    this.#leaveSharedIfTight()
     if (2 * this.outEnd - CANONICAL_AT <= this.out.length) return
     throw eventTooLarge(this.eventIndex, this.#valueBytesMax)
   }

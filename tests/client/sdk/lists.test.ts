@@ -115,7 +115,7 @@ describe('an event that cannot be taken', () => {
 
   test('too large: told with the limit', async () => {
     const world = new World()
-    const payload = { text: 'x'.repeat(1024 * 1024) }
+    const payload = { text: 'x'.repeat(7 * 1024 * 1024) }
 
     const error = await world.failure(world.client().publish([good, { ...good, payload }]))
 

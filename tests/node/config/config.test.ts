@@ -60,7 +60,7 @@ describe('what is in force by default', () => {
       clusterSecret: null,
       fsync: true,
       limits: {
-        ...{ bodyBytesMax: 8_388_608, batchEventsMax: 10_000, eventBytesMax: 1_048_576 },
+        ...{ bodyBytesMax: 8_388_608, batchEventsMax: 10_000, eventBytesMax: 7_340_032 },
         ...{
           heartbeatMs: 50,
           electionTimeoutMs: 500,
@@ -71,6 +71,17 @@ describe('what is in force by default', () => {
     })
     expect(read({}).warnings).toEqual([])
   })
+
+  test.each([
+    [{}, 7_340_032, 1_048_576],
+    [{ BODY_BYTES_MAX: '2000000' }, 2_000_000, 1_048_576],
+    [{ EVENT_BYTES_MAX: '4000000' }, 4_000_000, 4_000_000],
+  ])(
+    'with %j, an event has %i bytes, and a log record %i',
+    (env, eventBytesMax, logRecordBytesMax) => {
+      expect(config(env).limits).toMatchObject({ eventBytesMax, logRecordBytesMax })
+    },
+  )
 
   test('an empty variable is one that is not set', () => {
     expect(config({ PORT: '', CLUSTER_SECRET: '' })).toEqual(config())

@@ -78,23 +78,25 @@ async function balanced() {
   return { m, nodes, start, front, leadership, givenUp }
 }
 
+function statusOf(front: string, id: number, text?: string): Promise<number | string> {
+  const body = JSON.stringify({ id, text })
+  const headers = {
+    'x-github-delivery': `d-${id}`,
+    'x-github-event': 'push',
+    'x-hub-signature-256': `sha256=${createHmac('sha256', SECRET).update(body).digest('hex')}`,
+  }
+  return fetch(`http://${front}/hooks/code`, { method: 'POST', body, headers }).then(
+    async (response) => (await response.text()) && response.status,
+    String,
+  )
+}
+
 function deliveriesTo(front: string) {
   const sent: Promise<{ atMs: number; tookMs: number; status: number | string }>[] = []
   const startMs = performance.now()
   const deliver = async (id: number) => {
-    const body = JSON.stringify({ id })
-    const signature = `sha256=${createHmac('sha256', SECRET).update(body).digest('hex')}`
-    const headers = {
-      'x-github-delivery': `d-${id}`,
-      'x-github-event': 'push',
-      'x-hub-signature-256': signature,
-    }
     const atMs = performance.now()
-    const status = await fetch(`http://${front}/hooks/code`, {
-      method: 'POST',
-      body,
-      headers,
-    }).then(async (response) => (await response.text()) && response.status, String)
+    const status = await statusOf(front, id)
     return { atMs, tookMs: performance.now() - atMs, status }
   }
   const timer = setInterval(() => {
@@ -131,7 +133,7 @@ test('Kubernetes drains as long as systemd does, and replaces no pod by itself',
 test.each([
   ['HAProxy', balanced],
   ['nginx', behindNginx],
-])('a rolling restart behind %s loses no webhook', async (_, setUp) => {
+])('a rolling restart behind %s loses no webhook, and one of 5 MB passes', async (_, setUp) => {
   const { m, nodes, start, front } = await setUp()
   const end = deliveriesTo(front)
 
@@ -146,6 +148,7 @@ test.each([
   expect((await m.call(1, '/stats?consistency=linearizable')).body.unique_processed).toBe(
     all.length,
   )
+  expect(await statusOf(front, all.length, 'x'.repeat(5_000_000))).toBe(200)
 })
 
 test.each(volume(['leader'], ['leader', 'follower']))(

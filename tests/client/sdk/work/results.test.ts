@@ -116,7 +116,7 @@ describe('what no retry can store makes its message dead at once', () => {
     [{ topic: 'a..b' }, 'the result cannot be stored: topic has an empty level'],
     [{ topic: 'a', payload: circular }, 'the result cannot be stored: Converting circular'],
     [
-      { topic: 'a', payload: { text: 'x'.repeat(1 << 20) } },
+      { topic: 'a', payload: { text: 'x'.repeat(7 << 20) } },
       'the result cannot be stored: the event takes',
     ],
   ])('value %#', async (returned, reason) => {

@@ -62,9 +62,9 @@ describe('a bad line is named by its number, and the others go on', () => {
   })
 
   test('a line far too long to be an event', async () => {
-    const [long, next] = await itemsOf(`${'x'.repeat(3 * 1024 * 1024)}\n${GOOD}\n`)
+    const [long, next] = await itemsOf(`${'x'.repeat(8 * 1024 * 1024)}\n${GOOD}\n`)
 
-    expect(long).toMatchObject({ type: 'bad', reason: expect.stringContaining('3145728 bytes') })
+    expect(long).toMatchObject({ type: 'bad', reason: expect.stringContaining('8388608 bytes') })
     expect(next).toMatchObject({ type: 'event', place: 'line 2' })
   })
 })

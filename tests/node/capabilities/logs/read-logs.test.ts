@@ -4,6 +4,7 @@ import { hash } from 'node:crypto'
 import { gzipSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
 import { REQUEST_LIMITS } from '../../../../client/contract/api/limits.ts'
+import { LOG_RECORD_BYTES_DEFAULT } from '../../../../client/contract/api/logs.ts'
 import { SekaliError } from '../../../../client/errors.ts'
 import { LOGS_READER, type LogsOptions } from '../../../../node/capabilities/logs/read-logs.ts'
 import { readPublish } from '../../../../node/front/ingest/read-publish.ts'
@@ -24,11 +25,12 @@ import {
 } from './otlp.ts'
 
 const MIB = 1024 * 1024
+const LIMITS = { ...REQUEST_LIMITS, eventBytesMax: LOG_RECORD_BYTES_DEFAULT }
 const ARRIVAL = '2026-05-05T05:05:05.000Z'
 
 function read(body: Uint8Array | string, encoding: Encoding, more: Partial<LogsOptions> = {}) {
   const { bytes, batches, rejected } = LOGS_READER.read(Buffer.from(body), {
-    ...{ format: `otlp-${encoding}`, limits: REQUEST_LIMITS },
+    ...{ format: `otlp-${encoding}`, limits: LIMITS },
     ...{ receivedAtMs: Date.parse(ARRIVAL), unfoldedBytesMax: 8 * MIB, ...more },
   })
   const cursor = new EventCursor(
@@ -409,7 +411,7 @@ test('lines that are decoded in parts give the same events as those that are dec
   })
   const [inParts, atOnce] = (['lines', 'json-lines'] as const).map((format) =>
     LOGS_READER.read(Buffer.from(records.join('\n')), {
-      ...{ format, dedup: 'line', limits: REQUEST_LIMITS },
+      ...{ format, dedup: 'line', limits: LIMITS },
       ...{ receivedAtMs: Date.parse(ARRIVAL), unfoldedBytesMax: 8 * MIB },
     }),
   )

@@ -241,6 +241,18 @@ test(`nesting is followed to ${JSON_DEPTH_MAX} and no deeper`, () => {
 test('only a very large text gets a buffer of its own', () => {
   const outOf = (bytes: number) => new JsonScanner(Buffer.alloc(bytes, ' '), bytes).out
 
-  expect(outOf(100_000)).toBe(outOf(300))
-  expect(outOf(2_000_000)).not.toBe(outOf(300))
+  expect(outOf(REQUEST_LIMITS.eventBytesMax) === outOf(300)).toBe(true)
+  expect(outOf(14_000_000) === outOf(300)).toBe(false)
+})
+
+test.each([
+  ['a number', '1e20', '100000000000000000000'],
+  ['a string', '"\\/"', '"/"'],
+  ['an object', '{"b":0,"a":0}', '{"a":0,"b":0}'],
+])('a large value that leaves the shared buffer at %s keeps its form', (_, sent, stored) => {
+  const long = `"${'x'.repeat(7_000_000)}"`
+
+  const scanned = scan(`{"b":[${long},${sent}],"a":0}`)
+
+  expect(scanned?.canonical === `{"a":0,"b":[${long},${stored}]}`).toBe(true)
 })

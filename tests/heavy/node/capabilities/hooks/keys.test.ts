@@ -21,8 +21,13 @@ async function nodeAt(hour: number, hook: object = BY_ID): Promise<TestNode> {
   return node
 }
 
-async function deliver(node: TestNode, body: object | string, headers = {}): Promise<void> {
-  const { status, text } = await node.request('/hooks/a', {
+async function deliver(
+  node: TestNode,
+  body: object | string,
+  headers = {},
+  query = '',
+): Promise<void> {
+  const { status, text } = await node.request(`/hooks/a${query}`, {
     method: 'POST',
     headers: { 'x-token': SECRET, 'x-id': 'd-1', ...headers },
     body: typeof body === 'string' ? body : JSON.stringify(body),
@@ -76,6 +81,18 @@ const SENDERS: [string, Sender, object?][] = [
   ],
   ['a webhook', (node) => deliver(node, { id: 1 })],
   ['a webhook of Stripe, whose retries differ', stripe, { kind: 'stripe' }],
+  [
+    'a webhook of GitLab, whose resend is redacted',
+    (node, attempt) =>
+      deliver(node, { attempt }, { 'x-gitlab-token': SECRET, 'idempotency-key': 'k' }),
+    { kind: 'gitlab' },
+  ],
+  [
+    'webhooks that differ in their query',
+    async (node) => {
+      for (const query of ['?a=1', '?a=2']) await deliver(node, {}, {}, query)
+    },
+  ],
   ['a form', (node) => deliver(node, 'a=1&b=2'), BY_HEADER],
   [
     'a webhook with a source_field',

@@ -139,7 +139,7 @@ describe('signatures', () => {
     expect((await post('custom', BODY, { 'x-sig': 'bmV3' })).status).toBe(401)
   })
 
-  test('the signature replaces token and ALLOWED_HOSTS, and a query is ignored', async () => {
+  test('the signature replaces token and ALLOWED_HOSTS, and an unsigned query is ignored', async () => {
     const { node, post, sign } = await start()
     node.api.access.replace(readClients('{"clients":[]}'))
     const headers = { ...sign('github', BODY), host: 'hooks.example.com' }
@@ -176,6 +176,22 @@ describe('the event', () => {
 
     expect(status).toBe(200)
     expect((await node.request('/events')).text).toContain(`"payload":${payload}`)
+  })
+
+  const LARGE = 5 * 1024 * 1024
+
+  test.each<[string, () => Body, (payload: Record<string, string>) => Body]>([
+    ['JSON', () => JSON.stringify({ a: 'x'.repeat(LARGE - 8) }), JSON.stringify],
+    ['text', () => 'x'.repeat(LARGE), ({ body }) => body!],
+    ['quotes', () => '"'.repeat(LARGE), ({ body }) => Buffer.from(body!, 'base64')],
+    ['bytes', () => Buffer.alloc(LARGE, 0xfc), ({ body }) => Buffer.from(body!, 'base64')],
+  ])('5 MiB of %s are stored', async (_, bodyOf, sentOf) => {
+    const { deliver, events } = await start()
+
+    expect((await deliver('github', bodyOf())).status).toBe(200)
+
+    const [{ payload }] = await events()
+    expect(hash('sha256', sentOf(payload))).toBe(hash('sha256', bodyOf()))
   })
 
   test.each<[Body, string]>([
@@ -318,14 +334,31 @@ describe('the event', () => {
   test.each([
     ['{"type":"app_rate_limited","minute_rate_limited":1}', 'hooks.slack.app_rate_limited'],
     [`payload=${encodeURIComponent('{"type":"block_actions"}')}`, 'hooks.slack.block_actions'],
+    [`payload=${encodeURIComponent('{"type":"view_submission"}')}`, 'hooks.slack.view_submission'],
     ['command=%2Fdeploy&trigger_id=1.2', 'hooks.slack'],
-  ])("Slack's %s has no id by design, and is stored once", async (body, topic) => {
-    const { deliver, events, counted } = await start()
+  ])(
+    "Slack's %s has no id by design, and is stored once, and gets no text",
+    async (body, topic) => {
+      const { deliver, events, counted } = await start()
 
-    for (const _ of [1, 2]) await deliver('slack', body)
+      const replies = [await deliver('slack', body), await deliver('slack', body)]
 
-    expect(await events()).toMatchObject([{ topic }])
-    expect(await counted()).toEqual(['slack accepted 1', 'slack duplicate 1'])
+      expect(replies).toMatchObject([1, 2].map(() => ({ status: 200, text: '' })))
+      expect(await events()).toMatchObject([{ topic }])
+      expect(await counted()).toEqual(['slack accepted 1', 'slack duplicate 1'])
+    },
+  )
+
+  test("Slack's ssl_check needs no signature, stores nothing, and raises no alert", async () => {
+    const { node, post, deliver, events, counted } = await start()
+
+    const probe = await post('slack', 'ssl_check=1&token=t&payload=%7B%7D', {})
+
+    expect([probe.status, probe.text, await events(), node.warnings]).toEqual([200, '', [], []])
+    expect(await counted()).toEqual(['slack handshake 1'])
+    expect((await post('github', 'ssl_check=1', {})).status).toBe(401)
+    const quoting = await deliver('slack', '{"event_id":"e1","text":"a&ssl_check=1&b"}')
+    expect(quoting.body.outcome).toBe('accepted')
   })
 
   test("Slack's url_verification gets its challenge if it is signed, and is not stored", async () => {

@@ -88,7 +88,7 @@ describe("a delivery from the maker's library", () => {
   test.each([
     ['gitlab', 300],
     ['paddle', 300],
-    ['zoom', 300],
+    ['zoom', 7_200],
     ['mailgun', 32_400],
     ['sendgrid', 90_000],
   ])('of %s is valid for %i seconds, unless the hook says otherwise', async (name, limit) => {
@@ -279,6 +279,14 @@ describe('a custom hook', () => {
       'split: needs an id from the body',
     ],
     [{ ...signed, split: '.', on_conflict: 'store' }, 'split: excludes'],
+    [
+      { token_header: 't', split: '.', id: [{ id: '{hash}', on_conflict: 'store' }] },
+      'split: excludes',
+    ],
+    [{ token_header: 't', id: [{ id: '{hash}' }] }, 'objects with id and on_conflict'],
+    [{ token_parameter: 't', id: [{ id: '{query:t}', on_conflict: 'warn' }] }, 'id: must differ'],
+    [{ ...signed, envelope_match: { 'a.b': 'c' } }, 'envelope_match: needs keep_envelope'],
+    [{ ...signed, envelope_match: { a: 'c' } }, 'must be an object such as'],
     [{ token_header: 't', id: '{hash}', encoding: 'hex' }, 'encoding: needs signature_header'],
     [{ token_parameter: 't', id: '{query:a|t}' }, 'id: must differ from token_parameter'],
     [{ basic_user: 'a', id: '{hash}', source: '{header:Authorization}' }, 'source: must differ'],

@@ -83,9 +83,9 @@ test.each([
 test('the copies of an envelope count for the limit', async () => {
   const { post } = await inboxOf({ ...HOOK, split: 'a', keep_envelope: true })
 
-  const { body } = await post(JSON.stringify({ b: 'x'.repeat(1e4), a: Array(400).fill(0) }), TOKEN)
+  const { body } = await post(JSON.stringify({ b: 'x'.repeat(1e4), a: Array(900).fill(0) }), TOKEN)
 
-  expect(body).toMatchObject({ code: 'batch_too_large', limit: { value: 3 * 1024 * 1024 } })
+  expect(body).toMatchObject({ code: 'batch_too_large', limit: { value: 8 * 1024 * 1024 } })
 })
 
 test("each of Meta's updates keeps its envelope, and is one event in any batch", async () => {
@@ -99,7 +99,7 @@ test("each of Meta's updates keeps its envelope, and is one event in any batch",
   const [sent, read] = ['sent', 'read'].map((status) => ({ id: 'm0', status }))
   const photos = (time: number) => ({ time, changes: [{ field: 'photos' }] })
 
-  await send({ changes: [change({ contacts: [1, 2], messages: [one, two], statuses: [sent] })] })
+  await send({ changes: [change({ errors: [1, 2], messages: [one, two], statuses: [sent] })] })
   await send({ changes: [change({ statuses: [sent, read] }), change({ messages: [two] })] })
   await send({ time: 1, messaging: [{ timestamp: 1 }] }, photos(1), photos(2))
   await send({ time: 2, messaging: [{ timestamp: 1 }] }, photos(2), { changes: [] })
@@ -111,9 +111,61 @@ test("each of Meta's updates keeps its envelope, and is one event in any batch",
   ])
   expect(stored[1].payload).toEqual({
     object: 'o',
-    entry: { changes: change({ contacts: [1, 2], messages: two }) },
+    entry: { changes: change({ errors: [1, 2], messages: two }) },
   })
   expect(await counted()).toEqual(['accepted 4'])
+})
+
+async function whatsApp() {
+  const inbox = await inboxOf({ kind: 'meta', verify_token: 'known' })
+  const send = (value: object) => {
+    const body = JSON.stringify({ object: 'o', entry: [{ changes: [{ field: 'f', value }] }] })
+    return inbox.post(body, { 'x-hub-signature-256': `sha256=${mac(body)}` })
+  }
+  const contacts = async () =>
+    (await inbox.events()).map(({ payload }) => payload.entry.changes.value.contacts)
+  return { ...inbox, send, contacts }
+}
+
+const [ANA, BEN, CARA] = [{ wa_id: '1' }, { wa_id: '2', user_id: 'B' }, { user_id: 'C' }]
+const from = (...senders: string[]) => senders.map((from, id) => ({ id, from }))
+
+test.each([
+  ['in another order', { contacts: [BEN, ANA], messages: from('1', '2') }, [[ANA], [BEN]]],
+  ['once for each message', { contacts: [ANA, ANA], messages: from('1', '1') }, [[ANA], [ANA]]],
+  ['of somebody else', { contacts: [ANA, BEN], messages: from('1') }, [[ANA]]],
+  ['missing for one', { contacts: [ANA], messages: from('1', '2') }, [[ANA], []]],
+  ['spelled otherwise', { contacts: [ANA, BEN], messages: from('91', '2') }, [[ANA], [BEN]]],
+  ['both spelled otherwise', { contacts: [ANA, BEN], messages: from('91', '92') }, [[], []]],
+  ['one for two strangers', { contacts: [ANA], messages: from('91', '92') }, [[], []]],
+  ['beside a list that is not split', { contacts: [ANA, BEN], calls: from('1') }, [[ANA, BEN]]],
+  [
+    'of statuses, and without numbers',
+    {
+      messages: [{ id: 1, from_user_id: 'C' }],
+      statuses: [{ recipient_id: '1' }, { recipient_id: '2', recipient_user_id: 'B' }],
+      contacts: [ANA, BEN, CARA],
+    },
+    [[CARA], [ANA], [BEN]],
+  ],
+])("no event has a neighbour's contact if WhatsApp's are %s", async (_, value, expected) => {
+  const { send, contacts } = await whatsApp()
+
+  await send(value)
+
+  expect(await contacts()).toEqual(expected)
+})
+
+test('a thousand messages with a thousand contacts are stored', async () => {
+  const { send } = await whatsApp()
+  const numbers = Array.from({ length: 1_000 }, (_, place) => `1555${place}`)
+
+  const { body } = await send({
+    contacts: numbers.map((wa_id) => ({ wa_id, profile: { name: 'A customer' } })),
+    messages: from(...numbers),
+  })
+
+  expect(body.accepted).toBe(1_000)
 })
 
 const COMMENT = { item: 'comment', comment_id: '5', created_time: 1 }
