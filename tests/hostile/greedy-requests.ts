@@ -118,6 +118,8 @@ const large = (client: number, payload: string, topic = 'large') =>
   list(7, (id) => `{"topic":"${topic}","event_id":"${client}-${id}","payload":${payload}}`)
 const TEXT = `{"text":"${'x'.repeat(EVENT_BYTES - 100)}"}`
 
+/** The memory for deliveries holds two such bodies. Another would be refused while it is still being sent. */
+const filling = (request: GreedyRequest): GreedyRequest => ({ ...request, clients: 2 })
 const largest = (client: number, part: (place: number) => string) =>
   `{"id":"${client}${part(0).length}","a":[${filled(LARGEST_EVENT_BYTES, part)}]}`
 /** Bodies of webhooks. */
@@ -271,7 +273,7 @@ export const OTHERS: Requests = {
   ...Object.fromEntries(
     Object.entries(LARGEST).map(([name, body]) => [
       `webhook: ${name}`,
-      post('/hooks/code?a=1', body, { 'x-token': 's' }),
+      filling(post('/hooks/code?a=1', body, { 'x-token': 's' })),
     ]),
   ),
   'the largest webhooks for sixty groups': sixtyGroups('none', 'hooks.code'),
@@ -279,19 +281,25 @@ export const OTHERS: Requests = {
   'a search in the largest webhooks': { path: '/events?topic=hooks.code&q=a.b:1+OR+needle' },
   'webhook: an unsigned form of spaces': refused(
     401,
-    post('/hooks/sms', () => `a=${'+'.repeat(BODY_BYTES)}`, {
-      'x-twilio-signature': `${'A'.repeat(27)}=`,
-    }),
+    filling(
+      post('/hooks/sms', () => `a=${'+'.repeat(BODY_BYTES)}`, {
+        'x-twilio-signature': `${'A'.repeat(27)}=`,
+      }),
+    ),
   ),
   'webhook: millions of objects around a signature': refused(
     401,
-    post('/hooks/mail', () => `{"signature":{"a":[${filled(BODY_BYTES - 100, () => '{}')}]}}`),
+    filling(
+      post('/hooks/mail', () => `{"signature":{"a":[${filled(BODY_BYTES - 100, () => '{}')}]}}`),
+    ),
   ),
   'webhook: an unsigned form of millions of fields': refused(
     401,
-    post('/hooks/sms', () => 'a=&'.repeat(BODY_BYTES / 3), {
-      'x-twilio-signature': `${'A'.repeat(27)}=`,
-    }),
+    filling(
+      post('/hooks/sms', () => 'a=&'.repeat(BODY_BYTES / 3), {
+        'x-twilio-signature': `${'A'.repeat(27)}=`,
+      }),
+    ),
   ),
   'webhook: an envelope that each of its events repeats': refused(
     413,
@@ -310,9 +318,11 @@ export const OTHERS: Requests = {
   ),
   'webhook: control characters': refused(
     413,
-    post('/hooks/code', () => '\x01'.repeat(LARGEST_EVENT_BYTES), {
-      'x-token': 's',
-    }),
+    filling(
+      post('/hooks/code', () => '\x01'.repeat(LARGEST_EVENT_BYTES), {
+        'x-token': 's',
+      }),
+    ),
   ),
 
   'an ack with results that grow in their canonical form': refused(

@@ -99,6 +99,7 @@ const GROUPS = {
   'other routes': rowsOf(OTHERS, [
     'events of a megabyte, round 1',
     'webhook: unsigned gzip',
+    'webhook: millions of objects',
     'webhook: ten thousand events in 20 kB',
     'the largest messages',
     'the largest messages for sixty groups',

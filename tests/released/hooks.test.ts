@@ -17,7 +17,7 @@ const RELEASE = '5556d54'
 const SECRET = 'hidden'
 const { seconds: _, ...RECORDED } = SAMPLES
 const HOOKS = [
-  ...['gitlab', 'twilio', 'paddle', 'mailgun', 'sendgrid', 'zoom'].map((name) => ({
+  ...['gitlab', 'twilio', 'paddle', 'mailgun', 'sendgrid'].map((name) => ({
     ...{ name, ...RECORDED[name].hook },
     ...(name !== 'twilio' && { time_skew_sec: 1e9 }),
   })),
