@@ -3,7 +3,6 @@
 import { MESSAGE_PATHS } from '../../../client/contract/logs/log-record.mjs'
 import {
   EXCEPTION_SOURCES,
-  exceptionOf,
   firstLineOf,
   Masker,
   type Source,
@@ -15,7 +14,7 @@ import type { Column, ColumnTest, Need } from './column.ts'
 import { FieldFilter } from './field-filter.ts'
 import { scalarText } from './json-bytes.ts'
 import { pathTokensOf } from './path-tokens.ts'
-import { messageAt, NAMES } from './record-bytes.ts'
+import { exceptionAt, messageAt, NAMES } from './record-bytes.ts'
 
 export interface ColumnSource extends Pick<ColumnTest, 'need'> {
   /** The lowest rank that has a text for a row hides all others. */
@@ -102,9 +101,7 @@ const MESSAGE = firstOf(
   MESSAGE_PATHS.map((path) => ({ path, read: unlessEmpty })),
   messageAt,
 )
-const EXCEPTION = firstOf(EXCEPTION_SOURCES, (event) =>
-  exceptionOf(JSON.parse(event.text(event.payloadAt, event.end))),
-)
+const EXCEPTION = firstOf(EXCEPTION_SOURCES, exceptionAt)
 const SPECIAL = new Map([
   ['message', MESSAGE],
   ['level', nameField('level')],

@@ -10,6 +10,7 @@ import {
   levelOf,
   messageOf,
 } from '../../../client/contract/logs/log-record.mjs'
+import { EXCEPTION_SOURCES, exceptionOf } from '../../../client/contract/query/patterns.mjs'
 import type { EventCursor } from '../formats/command.ts'
 import type { Column } from './column.ts'
 import {
@@ -28,6 +29,9 @@ export const levelAt = (event: EventCursor): Level | undefined =>
   levelOf(LEVEL.of(event), () => messageAt(event))
 
 export const messageAt = (event: EventCursor): string | undefined => messageOf(MESSAGE.of(event))
+
+export const exceptionAt = (event: EventCursor): string | undefined =>
+  exceptionOf(EXCEPTION.of(event))
 
 export const hostAt = (event: EventCursor): string | undefined =>
   hostOf(HOST.of(event), event.text(event.sourceAt, event.timestampAt))
@@ -168,5 +172,6 @@ const NONE: readonly string[] = []
 const TEXTS = ['body', 'line', 'log']
 const LEVEL = new Projection(KEYS.statedLevel, TEXTS)
 const MESSAGE = new Projection(KEYS.message)
+const EXCEPTION = new Projection(EXCEPTION_SOURCES.flatMap(({ path }) => path))
 const HOST = new Projection(KEYS.host, TEXTS)
 const LEVEL_AND_HOST = new Projection([...KEYS.statedLevel, ...KEYS.host], TEXTS)
