@@ -273,7 +273,7 @@ export class LineEvents {
 }
 
 const tooLong = (length: number): string =>
-  `is too long: ${length} bytes, and an event may have at most ${LINE_BYTES_MAX}`
+  `is too long: ${length} bytes, and a line may have at most ${LINE_BYTES_MAX}`
 
 const AS_LOG = 'but each line is published as a line of a log'
 /** Only advice: the user has called it a log, and a log may look like either. */

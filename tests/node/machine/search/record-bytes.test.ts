@@ -3,9 +3,15 @@
 import { expect, test } from 'vitest'
 import { REQUEST_LIMITS } from '../../../../client/contract/api/limits.ts'
 import { hostOf, KEYS, levelOf, messageOf } from '../../../../client/contract/logs/log-record.mjs'
+import { EXCEPTION_SOURCES, exceptionOf } from '../../../../client/contract/query/patterns.mjs'
 import { readPublish } from '../../../../node/front/ingest/read-publish.ts'
 import { EventCursor } from '../../../../node/machine/formats/command.ts'
-import { hostAt, levelAt, messageAt } from '../../../../node/machine/search/record-bytes.ts'
+import {
+  exceptionAt,
+  hostAt,
+  levelAt,
+  messageAt,
+} from '../../../../node/machine/search/record-bytes.ts'
 import fc from '../../../properties.ts'
 
 const escaped = (text: string) => `\\u00${text.charCodeAt(0).toString(16)}${text.slice(1)}`
@@ -54,4 +60,18 @@ test('both readings are equal', async () => {
     },
   )
   expect([...found]).toEqual(expect.arrayContaining(['error', 'warn', 'info', 'web-1', undefined]))
+})
+
+test('an exception is found wherever the contract finds it', () => {
+  const trace = 'TypeError: no\n    at f (a.js:1:1)'
+  for (const { path } of EXCEPTION_SOURCES) {
+    const payload = path.reduceRight<unknown>((inner, key) => ({ a: [{}], [key]: inner }), trace)
+    const event = Buffer.from(JSON.stringify({ topic: 'a', event_id: '1', payload }))
+    const options = { format: 'json', limits: REQUEST_LIMITS, receivedAtMs: 0 } as const
+    const cursor = new EventCursor(readPublish(event, options).bytes, 0, 1)
+    cursor.next()
+
+    expect(exceptionOf(payload)).toContain('TypeError')
+    expect(exceptionAt(cursor), `${path}`).toBe(exceptionOf(payload))
+  }
 })
