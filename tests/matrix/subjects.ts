@@ -48,7 +48,7 @@ export interface Orders {
 const ROOT = path.join(import.meta.dirname, '..', '..')
 const PROGRAMS = path.join(import.meta.dirname, 'programs')
 const REQUIREMENTS = readFileSync(path.join(ROOT, 'tests', 'python', 'requirements.txt'), 'utf8')
-const DEPENDENCIES = REQUIREMENTS.match(/^(?:cronsim|httpx|sniffio)==.*/gm)!
+const DEPENDENCIES = REQUIREMENTS.match(/^(?:aiohappyeyeballs|cronsim|h11|httpx)==.*/gm)!
 const PACKAGES = path.join(
   ROOT,
   'node_modules',

@@ -5,17 +5,20 @@ import inspect
 from collections import deque
 from collections.abc import Callable, Coroutine
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, aclosing
+from functools import partial
 from ssl import SSLContext
 from typing import Any
 
 import httpx
 
 from ._django import own_connections
-from ._runtime import POOL, Call, Channel, Outcome, Runtime, Task, TimedBody, Work, preferred
+from ._http import Pool
+from ._runtime import Call, Channel, Outcome, Runtime, Task, TimedBody, Work, preferred
+from ._streams import AsyncStream
 
 # When handlers have blocked the loop for so long, the next one waits for the acks in flight.
 BURST_SECONDS = 0.05
-# A request of httpx takes dozens of turns, so one turn between two handlers would not do.
+# A request takes several turns, so one turn between two handlers would not do.
 NETWORK_SECONDS = 0.002
 ACKS_WAIT_SECONDS = 1
 # A job's connections close behind any query that it has left running. Its ack waits only so long.
@@ -33,7 +36,9 @@ class OnAsyncio(Runtime):
     ) -> None:
         super().__init__()
         self._given = transport
-        self._verify = httpx.create_ssl_context(verify=verify) if transport is None else verify
+        self._sender = transport or Pool(
+            partial(AsyncStream.connect, httpx.create_ssl_context(verify=verify)), self.monotonic
+        )
         self._begin()
 
     def open(self) -> None:
@@ -44,7 +49,6 @@ class OnAsyncio(Runtime):
             self._begin()
 
     def _begin(self) -> None:
-        self.transport = self._given or httpx.AsyncHTTPTransport(verify=self._verify, limits=POOL)
         self._publishes = asyncio.Semaphore(PUBLISHES_MAX)
         self._loop: asyncio.AbstractEventLoop | None = None
         self._cleanups: set[asyncio.Task[None]] = set()
@@ -64,7 +68,9 @@ class OnAsyncio(Runtime):
         self._loop = self._loop or asyncio.get_running_loop()
         if self._loop is not asyncio.get_running_loop():
             raise RuntimeError("an AsyncSekali serves one event loop; create one for each")
-        async with aclosing(await self.transport.handle_async_request(request)) as response:
+        if isinstance(self._sender, Pool):
+            return await self._sender.send(request)
+        async with aclosing(await self._sender.handle_async_request(request)) as response:
             response.stream = TimedBody(response, request, self.monotonic)
             await response.aread()
         return response
@@ -110,7 +116,10 @@ class OnAsyncio(Runtime):
             await self.give_back_all()
             for step in self._steps:
                 step.cancel()
-            await self.transport.aclose()
+            if not isinstance(self._sender, Pool):
+                return await self._sender.aclose()
+            self._sender.close()
+            await asyncio.sleep(0)  # The loop closes the sockets in its next turn.
 
         await self.clean_up(disconnect(list(self._cleanups)))
 

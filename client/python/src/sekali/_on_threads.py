@@ -10,14 +10,16 @@ import time
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
 from contextlib import closing
 from contextvars import Context, copy_context
-from functools import wraps
+from functools import partial, wraps
 from ssl import SSLContext
 from typing import Any, Concatenate, cast
 
 import httpx
 
 from ._django import close_connections, close_stale_connections, keep_caches
-from ._runtime import POOL, Call, Channel, Outcome, Runtime, Task, TimedBody, Work, preferred
+from ._http import Pool
+from ._runtime import Call, Channel, Outcome, Runtime, Task, TimedBody, Work, preferred
+from ._streams import BlockingStream
 
 
 def run[T](work: Coroutine[Any, Any, T]) -> T:
@@ -57,19 +59,20 @@ class OnThreads(Runtime):
         super().__init__()
         self._given = transport
         self._given_verify = verify
-        self._verify = httpx.create_ssl_context(verify=verify) if transport is None else verify
+        self._verify = None if transport else httpx.create_ssl_context(verify=verify)
         # A child that used its parent's connections would read its parent's responses.
         self._by_process = {os.getpid(): transport or self._connect()}
         # Sockets import this codec at first use, and a fork amid an import can hang the child.
         "".encode("idna")
 
-    def _connect(self) -> httpx.BaseTransport:
+    def _connect(self) -> httpx.BaseTransport | Pool:
         if self._given:
             self._given.close()  # It cannot be copied, but this empties its pool.
-        elif not isinstance(self._verify, ssl.SSLContext):
+            return self._given
+        if not isinstance(self._verify, ssl.SSLContext):
             # gevent has patched `ssl` since, as in a worker of gunicorn with --preload.
             self._verify = httpx.create_ssl_context(verify=self._given_verify)
-        return self._given or httpx.HTTPTransport(verify=self._verify, limits=POOL)
+        return Pool(partial(BlockingStream.connect, self._verify), self.monotonic)
 
     def disconnect(self) -> None:
         if transport := self._by_process.pop(os.getpid(), None):
@@ -93,6 +96,8 @@ class OnThreads(Runtime):
     async def send(self, request: httpx.Request) -> httpx.Response:
         pid = os.getpid()
         transport = self._by_process.get(pid) or self._by_process.setdefault(pid, self._connect())
+        if isinstance(transport, Pool):
+            return await transport.send(request)
         with closing(transport.handle_request(request)) as response:
             response.stream = TimedBody(response, request, self.monotonic)
             response.read()

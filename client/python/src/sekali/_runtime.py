@@ -3,7 +3,8 @@
 The decisions are written once, as coroutines that await only a Runtime. With asyncio they suspend.
 With threads every method blocks instead, so a coroutine runs to its end in one step.
 
-Requests go straight to a transport of httpx, whose clients would log each of them.
+A transport that the program has given gets requests directly, because a client of httpx would log
+each of them.
 """
 
 import os
@@ -17,23 +18,17 @@ from typing import Any, Protocol
 
 import httpx
 
-# A renewal must never queue behind long polls, and httpcore counts busy connections against the
-# limit of idle ones. It closes those that have been idle for five seconds.
-POOL = httpx.Limits(max_connections=None, max_keepalive_connections=None)
+from ._http import may_be_from_node
 
 
 class TimedBody(httpx.SyncByteStream, httpx.AsyncByteStream):
-    """Ends a response at the deadline of its call. A timeout of httpx holds for each read alone.
-
-    The body of a proxy's own response stays unread, which closes the connection. Behind a TCP
-    balancer, only a new one reaches another node.
-    """
+    """Ends a transport's response at the call's deadline. Its timeout holds for each read alone."""
 
     def __init__(
         self, response: httpx.Response, request: httpx.Request, now: Callable[[], float]
     ) -> None:
         self._stream: Any = response.stream
-        self._read: Any = self._stream if _may_be_from_node(response) else httpx.ByteStream(b"")
+        self._read: Any = self._stream if may_be_from_node(response) else httpx.ByteStream(b"")
         self._deadline = request.extensions["deadline"]
         self._now = now
 
@@ -54,12 +49,6 @@ class TimedBody(httpx.SyncByteStream, httpx.AsyncByteStream):
         if self._now() > self._deadline:
             raise httpx.ReadTimeout("the response arrives too slowly")
         return chunk
-
-
-def _may_be_from_node(response: httpx.Response) -> bool:
-    """A node does not name itself to a client that it refuses."""
-    own = "application/json" if response.status_code == 200 else "application/problem+json"
-    return "sekali-node" in response.headers or own in response.headers.get("content-type", "")
 
 
 def preferred(found: Sequence[tuple[socket.AddressFamily, Any, Any, Any, Any]]) -> list[str]:
