@@ -7,7 +7,8 @@ from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from typing import Any
 
-from ._acks import Acks, Send
+from ._acks import Acks, Send, Spawn
+from ._arrivals import Arrivals
 from ._cluster import Cluster, Fields, Reply
 from ._errors import SekaliError
 from ._job import Job
@@ -16,7 +17,6 @@ from ._membership import Membership
 from ._models import new_id
 from ._reporter import Reporter
 from ._router import Router
-from ._runtime import Channel
 from ._sharing import SharedRequest, half_of
 from ._slots import Refills, Slots
 from ._work_options import WorkSettings
@@ -36,7 +36,8 @@ class Consumer:
         settings: WorkSettings,
         reporter: Reporter,
         slots: Slots,
-        arrivals: Channel[Job | None],
+        arrivals: Arrivals[Job | None],
+        spawn: Spawn,
         is_alone: bool,
     ) -> None:
         """Unless it `is_alone`, other consumers share its slots, and it must wait for its turn."""
@@ -44,7 +45,7 @@ class Consumer:
         self._topic = topic
         self._settings = settings
         self._membership = Membership(router, topic, settings, reporter)
-        self._acks = Acks(router, self._membership, self._take_with)
+        self._acks = Acks(router, self._membership, self._take_with, spawn)
         self._slots = slots
         self._arrivals = arrivals
         self._is_alone = is_alone
@@ -74,7 +75,13 @@ class Consumer:
     def is_empty(self) -> bool:
         return not self._held
 
+    @property
+    def is_reporting(self) -> bool:
+        with self._lock:
+            return any(job.has_returned for jobs in self._held.values() for job in jobs)
+
     def abandon(self) -> None:
+        self._acks.is_abandoned = True
         with self._lock:
             for keeper in list(self._held):
                 self._let_go(keeper)
@@ -161,18 +168,19 @@ class Consumer:
             return []
         keeper.start()
         jobs = [Job(each, keeper, self._membership, self._acks, self._forget) for each in messages]
-        self._held[keeper] = set(jobs)
+        with self._lock:
+            self._held[keeper] = set(jobs)
         return jobs
 
     def _start(self, jobs: list[Job]) -> None:
         for job in jobs:
             job.has_slot = True
-            self._arrivals.put(job)
+        self._arrivals.put(jobs)
 
     def _forget(self, job: Job) -> None:
         with self._lock:
             if (jobs := self._held.get(job.keeper)) is not None:
-                jobs.remove(job)
+                jobs.discard(job)
                 if not jobs:
                     self._let_go(job.keeper)
         if job.has_slot:

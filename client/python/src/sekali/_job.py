@@ -73,22 +73,32 @@ class Job:
             self._cancel()
 
     async def finish(self, returned: object, error: BaseException | None) -> None:
-        try:
-            if error is not None:
-                return await self._give_back(error)
+        """It does not wait for an ack, so that its slot can take a job that has arrived."""
+        if error is None:
             try:
-                await self._acks.acknowledge(self, returned)
+                return await self._acks.begin(self, returned)
             except Exception as refusal:
-                await self._give_back(refusal)
+                error = refusal
+            except BaseException:
+                self.end()
+                raise
+        await self.fail(error)
+
+    async def fail(self, error: BaseException) -> None:
+        try:
+            await self._give_back(error)
         finally:
-            self._on_finished(self)
+            self.end()
+
+    def end(self) -> None:
+        self._on_finished(self)
 
     async def release(self) -> None:
         try:
             if not self.keeper.lease.lost:
                 await self._membership.nack(self.keeper.lease, self.message, {"mode": "release"})
         finally:
-            self._on_finished(self)
+            self.end()
 
     async def _call(self, handler: Callable[[Message], object]) -> object:
         message = message_of(self._delivered, self._settings.group, self._signal)

@@ -2,9 +2,9 @@
 
 import asyncio
 import inspect
-from collections import deque
+import math
 from collections.abc import Callable, Coroutine
-from contextlib import AbstractAsyncContextManager, AbstractContextManager, aclosing
+from contextlib import AbstractAsyncContextManager, aclosing
 from functools import partial
 from ssl import SSLContext
 from typing import Any
@@ -26,6 +26,8 @@ CLEANUP_WAIT_SECONDS = 0.5
 # A publish that shares no request takes a connection, and
 # a large gather() would exhaust the descriptors.
 PUBLISHES_MAX = 32
+# A wait on a channel may end early by this share of its time.
+EARLY_SHARE = 0.01
 
 
 class OnAsyncio(Runtime):
@@ -53,6 +55,7 @@ class OnAsyncio(Runtime):
         self._loop: asyncio.AbstractEventLoop | None = None
         self._cleanups: set[asyncio.Task[None]] = set()
         self._steps: list[Task] = []
+        self._alarms = _Alarms()
         self._turns = _Turns(self.monotonic)
 
     async def addresses_of(self, host: str) -> list[str]:
@@ -100,8 +103,8 @@ class OnAsyncio(Runtime):
     def turn(self) -> AbstractAsyncContextManager[None]:
         return self._turns
 
-    def reporting(self) -> AbstractContextManager[None]:
-        return self._turns.reports
+    def count_reports(self, change: int) -> None:
+        self._turns.reports += change
 
     async def clean_up(self, work: Coroutine[Any, Any, None]) -> None:
         task = asyncio.create_task(work)
@@ -133,7 +136,7 @@ class OnAsyncio(Runtime):
         return task
 
     def channel(self) -> Channel[Any]:
-        return _Channel()
+        return _Channel(self._alarms)
 
 
 def _started(work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
@@ -141,23 +144,12 @@ def _started(work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
     return asyncio.Task(work, loop=asyncio.get_running_loop(), eager_start=True)
 
 
-class _Reports:
-    """Counts the acks and nacks that are not answered yet."""
-
-    count = 0
-
-    def __enter__(self) -> None:
-        self.count += 1
-
-    def __exit__(self, *_: object) -> None:
-        self.count -= 1
-
-
 class _Turns:
     """Starts one handler at a time. Within its turn, it runs up to its first suspension."""
 
     def __init__(self, now: Callable[[], float]) -> None:
-        self.reports = _Reports()
+        self.reports = 0
+        """The acks and nacks that are not answered yet."""
         self._now = now
         self._lock = asyncio.Lock()
         self._blocked_seconds = self._began = 0.0
@@ -179,7 +171,7 @@ class _Turns:
     async def _serve_network(self) -> None:
         end = self._now() + min(self._blocked_seconds, ACKS_WAIT_SECONDS)
         await asyncio.sleep(NETWORK_SECONDS)
-        while self.reports.count and self._now() <= end:
+        while self.reports > 0 and self._now() <= end:
             await asyncio.sleep(NETWORK_SECONDS)
         self._blocked_seconds = 0
 
@@ -219,12 +211,44 @@ class _Call:
             self._ended.set_result(None)
 
 
+class _Alarm:
+    def __init__(self, loop: asyncio.AbstractEventLoop, at: float) -> None:
+        self.at = at
+        self.channels: set[_Channel] = set()
+        self._timer = loop.call_at(at, self._ring)
+
+    def remove(self, channel: _Channel) -> None:
+        self.channels.discard(channel)
+        if not self.channels:
+            self.at = -math.inf
+            self._timer.cancel()
+
+    def _ring(self) -> None:
+        self.at = -math.inf
+        for channel in self.channels:
+            channel.put(None)
+
+
+class _Alarms:
+    """Waits that end at about the same time share a timer, which costs a fifth of a shared call."""
+
+    _latest: _Alarm | None = None
+
+    def add(self, channel: _Channel, seconds: float, loop: asyncio.AbstractEventLoop) -> _Alarm:
+        at, alarm = loop.time() + seconds, self._latest
+        if alarm is None or not at - EARLY_SHARE * seconds <= alarm.at <= at:
+            alarm = self._latest = _Alarm(loop, at)
+        alarm.channels.add(channel)
+        return alarm
+
+
 class _Channel:
     """Each shared call has one, and with an asyncio.Queue it would take a quarter longer."""
 
-    def __init__(self) -> None:
-        self._items: deque[Any] = deque()
-        self._readers: deque[asyncio.Future[None]] = deque()
+    def __init__(self, alarms: _Alarms) -> None:
+        self._alarms = alarms
+        self._items: list[Any] = []
+        self._readers: list[asyncio.Future[None]] = []
 
     def put(self, item: Any) -> None:
         self._items.append(item)
@@ -235,7 +259,7 @@ class _Channel:
             loop = asyncio.get_running_loop()
             self._readers.append(woken := loop.create_future())
             # `asyncio.timeout` would win over an item that arrives in the same turn of the loop.
-            timer = None if seconds is None else loop.call_later(seconds, self.put, None)
+            alarm = None if seconds is None else self._alarms.add(self, seconds, loop)
             try:
                 await woken
             except asyncio.CancelledError:
@@ -243,11 +267,11 @@ class _Channel:
                     self._wake_reader()
                 raise
             finally:
-                if timer is not None:
-                    timer.cancel()
-        return self._items.popleft()
+                if alarm is not None:
+                    alarm.remove(self)
+        return self._items.pop(0)
 
     def _wake_reader(self) -> None:
         while self._readers:
-            if not (reader := self._readers.popleft()).done():
+            if not (reader := self._readers.pop(0)).done():
                 return reader.set_result(None)

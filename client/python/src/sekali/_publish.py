@@ -64,7 +64,7 @@ async def publish(
             error = OutcomeUnknown("outcome_unknown", f"only a part is stored ({error})")
         error.events, error.results = events, results
         raise error
-    return cast(list[Published], results)
+    return cast("list[Published]", results)
 
 
 async def _by_shard(router: Router, events: list[Event], span: Span) -> dict[Cluster, list[int]]:

@@ -12,7 +12,7 @@ import socket
 import time
 from abc import ABC, abstractmethod
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Sequence
-from contextlib import AbstractAsyncContextManager, AbstractContextManager, nullcontext
+from contextlib import AbstractAsyncContextManager, contextmanager, nullcontext
 from random import SystemRandom
 from typing import Any, Protocol
 
@@ -154,9 +154,16 @@ class Runtime(ABC):
         """Surrounds the start of a handler."""
         return nullcontext()
 
-    def reporting(self) -> AbstractContextManager[None]:
-        """Surrounds an ack or nack, which should get out before the next handler blocks."""
-        return nullcontext()
+    def count_reports(self, change: int) -> None:  # noqa: B027
+        """Counts the acks and nacks that should get out before the next handler blocks."""
+
+    @contextmanager
+    def reporting(self) -> Iterator[None]:
+        self.count_reports(1)
+        try:
+            yield
+        finally:
+            self.count_reports(-1)
 
     async def clean_up(self, work: Coroutine[Any, Any, None]) -> None:
         """Runs the work to its end, even if the caller is cancelled meanwhile."""

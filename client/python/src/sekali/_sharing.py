@@ -50,7 +50,8 @@ class Share[T]:
     has_ended = False
     deadline = math.inf
     request: SharedRequest[T] | None = None
-    ended: Channel[bool]
+    on_end: Callable[[Any], None]
+    """It gets the share, perhaps under the lock."""
 
     def __init__(self, item: T, events: bytes, count: int, key: object = None) -> None:
         """Only calls with the same `key` can share a request."""
@@ -61,8 +62,9 @@ class Share[T]:
 
     def end(self) -> None:
         self.leave()
-        self.has_ended = True
-        self.ended.put(True)
+        if not self.has_ended:
+            self.has_ended = True
+            self.on_end(self)
 
     def leave(self) -> None:
         if self.request is not None:
@@ -153,18 +155,23 @@ class Sharing[T]:
         attempts = self._latest.attempts if self._latest else None
         return attempts.last if attempts else None
 
+    def add(self, share: Share[T]) -> None:
+        """It ends with a reply, or when the call must go on alone."""
+        if share.count > SHARED_EVENTS_MAX or len(share.events) > SHARED_BYTES_MAX:
+            return share.end()
+        self._waiting.append(share)
+        self._start_sender()
+
     async def join(self, share: Share[T]) -> None:
-        """Returns with a reply, at the deadline, or when the call must go on alone."""
+        """Adds it, and waits for its end or its deadline."""
         now = self._runtime.monotonic
         share.deadline = now() + self._timeout
-        if share.count > SHARED_EVENTS_MAX or len(share.events) > SHARED_BYTES_MAX:
-            return
-        share.ended = self._runtime.channel()
+        ended: Channel[Share[T]] = self._runtime.channel()
+        share.on_end = ended.put
         try:
-            self._waiting.append(share)
-            self._start_sender()
+            self.add(share)
             left = self._timeout
-            while left > 0 and not await share.ended.get(None if left == math.inf else left):
+            while left > 0 and not await ended.get(left):
                 if share.request is None:
                     self._extend(share)
                 left = share.deadline - now()
@@ -178,7 +185,9 @@ class Sharing[T]:
         share.deadline = max(share.deadline, self._backlog_moved_at + self._timeout)
 
     def _start_sender(self) -> None:
-        if self._is_gathering or not self._waiting or self._pid != os.getpid():
+        if self._is_gathering or not (self._waiting and self._idle_senders):
+            return
+        if self._pid != os.getpid():
             return
         try:
             sender = self._idle_senders.pop()
@@ -221,7 +230,7 @@ class Sharing[T]:
 
     def _take(self) -> tuple[SharedRequest[T] | None, bool]:
         """Also returns whether the limits of a request have left calls behind."""
-        request = SharedRequest[T]([], self._lock)
+        request: SharedRequest[T] = SharedRequest([], self._lock)
         shares, waiting, shares_max = request.shares, self._waiting, self._shares_max()
         passed: list[Share[T]] = []
         count = size = 0

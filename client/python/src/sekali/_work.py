@@ -6,17 +6,19 @@ as a database connection.
 """
 
 import math
+import threading
 from asyncio import CancelledError
 from collections.abc import Callable, Coroutine
 from typing import Any
 
+from ._arrivals import Arrivals
 from ._consumer import Consumer
 from ._errors import closed_error, log
 from ._job import Job
 from ._message import Message
 from ._reporter import Reporter
 from ._router import Router
-from ._runtime import Channel, Task
+from ._runtime import Task
 from ._settings import ATTEMPT_SECONDS
 from ._slots import Slots
 from ._wire import without_none
@@ -42,13 +44,13 @@ class Worker:
         self._failures: list[BaseException] = []
         self._reporter = Reporter(self._runtime, " and ".join(topics), settings, self._fail)
         # None ends a slot.
-        self._arrivals: Channel[Job | None] = self._runtime.channel()
+        self._arrivals = Arrivals[Job | None](self._runtime)
         self._slots = Slots(self._runtime, settings.concurrency)
-        is_alone = len(topics) == 1
+        shared = self._reporter, self._slots, self._arrivals, self._spawn
         self._consumers = [
-            Consumer(router, each, settings, self._reporter, self._slots, self._arrivals, is_alone)
-            for each in topics
+            Consumer(router, each, settings, *shared, is_alone=len(topics) == 1) for each in topics
         ]
+        self._lock = threading.Lock()
         self._tasks: list[Task] = []
         self._running: set[Job] = set()
         self._interrupt_at = math.inf
@@ -119,13 +121,13 @@ class Worker:
             self._slots.close()
             for consumer in self._consumers:
                 consumer.abandon()
+            self._arrivals.put([None] * len(self._tasks))
             for task in self._tasks:
-                self._arrivals.put(None)
                 task.cancel()
         await self._runtime.sleep(0)  # The cancelled tasks end.
 
     def _is_reporting(self) -> bool:
-        return any(job.has_returned for job in self._running.copy())
+        return any(consumer.is_reporting for consumer in self._consumers)
 
     async def _slot(self) -> None:
         while job := await self._arrivals.get():
@@ -151,7 +153,8 @@ class Worker:
                 self._fail(error)
 
         task = self._runtime.spawn(guarded())
-        self._tasks = [*(each for each in self._tasks if not each.done()), task]
+        with self._lock:
+            self._tasks = [*(each for each in self._tasks if not each.done()), task]
         return task
 
     def _fail(self, error: BaseException) -> None:
