@@ -1,6 +1,7 @@
 """Erasure, retention, `seen`, `topics` and `count`, in one cluster and in two shards."""
 
 import asyncio
+import time
 from contextlib import ExitStack
 from datetime import UTC, datetime, timedelta
 
@@ -132,6 +133,46 @@ def test_count_adds_up_shards_and_intervals(client, topic):
     assert client.count(f"left.none{topic}") == sekali.Counts(0, [], None)
 
 
+def test_a_pattern_is_new_if_the_preceding_period_lacks_it(client, topic):
+    hours = {"gone 1": -3, "known 1": -1, "known 2": 1, "gone 2": 1}
+    client.publish_many(
+        Event(topic, {"text": text}, timestamp=START + timedelta(hours=each))
+        for text, each in hours.items()
+    )
+    period = {"since": START, "until": START + timedelta(hours=2)}
+
+    marked = client.count(topic, by="text", mask=True, **period).groups
+    unmarked = client.count(topic, by="text", mask=True).groups
+
+    assert {each.value: each.new for each in marked} == {"known <*>": False, "gone <*>": True}
+    assert [each.new for each in unmarked] == [None, None]
+
+
+@pytest.mark.parametrize(
+    ("zone", "since", "hours"),
+    [
+        ("CET-1CEST,M3.5.0,M10.5.0/3", "2026-03-27T00:00:00+01:00", [24, 24, 23, 24, 5]),
+        ("CET-1CEST,M3.5.0,M10.5.0/3", "2026-10-24T00:00:00+02:00", [24, 25, 24, 24, 3]),
+        ("CST5CDT,M3.2.0/0,M11.1.0/1", "2026-03-08T01:00:00-04:00", [23, 24, 24, 24, 5]),
+    ],
+)
+def test_calendar_days_follow_summer_time(client, topic, zone, since, hours):
+    start = datetime.fromisoformat(since)
+    client.publish_many(Event(topic, timestamp=start + timedelta(hours=n)) for n in range(101))
+
+    try:
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setenv("TZ", zone)
+            time.tzset()
+            counts = client.count(
+                topic, since=since, until=start + timedelta(hours=100), step_days=1
+            )
+    finally:
+        time.tzset()
+
+    assert [each.count for each in counts.groups[0].intervals] == hours
+
+
 def test_the_examples_of_the_manual_run(client):
     client.publish("customers.4711", event_id="address")
 
@@ -156,6 +197,7 @@ def test_a_value_that_a_page_has_cut_gets_an_upper_bound():
         ("b", 5, 7),
     ]
     assert (counts.count, counts.other.count) == (16, 6)
+    assert (total.lacks("a"), total.lacks("c")) == (False, None)
 
 
 def test_an_erasure_that_was_given_up_cannot_arrive_later():
@@ -182,6 +224,10 @@ def test_an_erasure_that_fails_halfway_does_not_claim_to_have_had_no_effect():
         (lambda c: c.retention.set_rules([], dry_run=None), "dry_run"),
         (lambda c: c.retention.change_rule("a", max_age=60), "max_age"),
         (lambda c: c.count("a", step=60), "since"),
+        (lambda c: c.count("a", step_days=1), "since"),
+        (lambda c: c.count("a", step_days=0.5, since=START), "integer"),
+        (lambda c: c.count("a", step_days=1, since="yesterday"), "yesterday"),
+        (lambda c: c.count("a", step_days=1, since="1970-01-01T00:00:00Z"), "1000 intervals"),
         (lambda c: c.count("a", mask=True), "by"),
         (lambda c: c.count("a", after=1), "after"),
     ],

@@ -8,6 +8,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Any, Literal, TypedDict
 
 from ._cluster import Fields
+from ._intervals import STEP_DAYS_MAX, range_before, runs_of_days
 from ._read import filters_of, pages
 from ._router import Router
 from ._settings import in_range
@@ -33,6 +34,7 @@ class CountOptions(TypedDict, total=False):
     of: str | None
     mask: bool
     step: float | timedelta | None
+    step_days: int | None
 
 
 @dataclass(slots=True)
@@ -55,10 +57,12 @@ class CountedGroup(Numbers):
     """None for the events without the field, and for all events without `by`."""
     example: str | None = None
     """With `mask`, a value that has this pattern."""
+    new: bool | None = None
+    """With `mask` and `since`: the range of the same length before lacks it. None if unknown."""
     count_max: int | None = None
     """If `count` may be too low, the most events that can have this value."""
     intervals: list[Numbers] = field(default_factory=list)
-    """With `step`, beginning at `since`."""
+    """With `step` or `step_days`, beginning at `since`."""
 
 
 @dataclass(slots=True)
@@ -73,9 +77,11 @@ class Counts:
 
 async def count(router: Router, topic: str, options: Mapping[str, Any]) -> Counts:
     query = filters_of(options, CountOptions)
-    step, has_numbers = query.pop("step", None), "of" in query
+    step, days = query.pop("step", None), query.pop("step_days", None)
     if step is not None and "since" not in query:
         raise TypeError("step needs since")
+    if days is not None and (step is not None or "since" not in query):
+        raise TypeError("step_days needs since, and no step")
     if query.pop("mask", False):
         if "by" not in query:
             raise TypeError("mask needs by, such as 'message'")
@@ -86,11 +92,28 @@ async def count(router: Router, topic: str, options: Mapping[str, Any]) -> Count
     if step is not None:
         query["step"] = round(1_000 * in_range("step", seconds_of(step), 0.001, 10**12))
     query = plain(_ALL_TIME | query | {"topic": topic})
+    since, until = str(query["since"]), str(query["until"])
+    runs: list[tuple[int, Fields]] = [(0, {})]
+    if days is not None:
+        in_range("step_days", days, 1, STEP_DAYS_MAX, whole=True)
+        runs = runs_of_days(since, until, days)
+    total = await _total(router, query, runs)
+    counts = total.counts("of" in query, has_intervals=step is not None or days is not None)
+    if counts.groups and "mask" in query and (before := range_before(since, until)):
+        query.pop("of", None)
+        earlier = await _total(router, query, [(0, before | {"step": _ENDLESS_STEP_MS})])
+        for group in counts.groups:
+            group.new = earlier.lacks(group.value)
+    return counts
+
+
+async def _total(router: Router, query: Fields, runs: list[tuple[int, Fields]]) -> Total:
     total = Total()
-    for cluster in await router.clusters_of(topic):
-        async for page in pages(cluster, "GET /histogram", query):
-            total.add(page)
-    return total.counts(has_numbers, has_intervals=step is not None)
+    for cluster in await router.clusters_of(query["topic"]):
+        for first, own in runs:
+            async for page in pages(cluster, "GET /histogram", query | plain(own)):
+                total.add(page, first)
+    return total
 
 
 class Total:
@@ -101,20 +124,27 @@ class Total:
         self._groups: dict[str | None, _Group] = {}
         self._other = _Group(0)
 
-    def add(self, page: Fields) -> None:
+    def add(self, page: Fields, first: int = 0) -> None:
+        """`first` is the number of the page's first interval."""
         self._count += sum(page["counts"])
-        self._intervals = len(page["counts"])
+        self._intervals = max(self._intervals, first + len(page["counts"]))
         levels = page.get("by_level", {"none": page["counts"]}).items()
         by_level = [{"value": None if one == "none" else one, "counts": own} for one, own in levels]
         listed = {series["value"]: series for series in page.get("groups", by_level)}
         for value, series in listed.items():
             missed_max = 0 if value is None else self._unlisted_max
-            self._groups.setdefault(value, _Group(missed_max)).add(series)
+            self._groups.setdefault(value, _Group(missed_max)).add(series, first)
         if "other" in page:
-            self._other.add(page["other"])
+            self._other.add(page["other"], first)
         for value in self._groups.keys() - listed.keys() - {None}:
             self._groups[value].missed_max += page.get("unlisted_max", 0)
         self._unlisted_max += page.get("unlisted_max", 0)
+
+    def lacks(self, value: str | None) -> bool | None:
+        """None if it may be among the rarer values."""
+        if value in self._groups and self._groups[value].cells:
+            return False
+        return None if self._other.cells else True
 
     def counts(self, has_numbers: bool, has_intervals: bool) -> Counts:
         shape = has_numbers, self._intervals if has_intervals else 0
@@ -132,11 +162,11 @@ class _Group:
         self._all = _Cell()
         self._example: str | None = None
 
-    def add(self, series: Fields) -> None:
+    def add(self, series: Fields, first: int) -> None:
         sketches = series.get("sketches") or [None] * len(series["counts"])
         for interval, (events, sketch) in enumerate(zip(series["counts"], sketches, strict=True)):
             if events:
-                self.cells.setdefault(interval, _Cell()).add(events, sketch)
+                self.cells.setdefault(first + interval, _Cell()).add(events, sketch)
                 self._all.add(events, sketch)
         if "count_max" in series:
             self.missed_max += series["count_max"] - series["count"]
