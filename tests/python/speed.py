@@ -261,7 +261,7 @@ def compare(jobs: int, clone: Path) -> None:
 
 def main(options: argparse.Namespace) -> None:
     row("case", "client", "adds", "follows", "works")
-    for case in options.only.split(","):
+    for case in filter(None, options.only.split(",")):
         for system in OURS:
             with nodes(CASES[case].nodes) as address:
                 row(case, system, *rates(system, case, options.jobs, address) or ["unfinished"])

@@ -14,6 +14,7 @@ import pytest
 import sekali
 from sekali import Event
 from sekali._models import STORED_FIELDS
+from sekali._on_asyncio import OnAsyncio
 from sekali._on_threads import run
 
 from fakes import NODES, ok, problem
@@ -65,6 +66,10 @@ class Program:
         self._pool.shutdown()
         self._loop.close()
 
+    @property
+    def publisher(self):
+        return self.client._router.publisher_of(self.client._router.shards[0])
+
     def call(self, name, *arguments, **options):
         method = getattr(self.client, name)
         if self.is_async:
@@ -89,8 +94,7 @@ class Program:
         return [self.call("publish", "a", event_id=f"first{n}") and self.next() for n in range(3)]
 
     def line_up(self, *ids, payload=None):
-        router = self.client._router
-        waiting = router.publisher_of(router.shards[0])._sharing._waiting
+        waiting = self.publisher._sharing._waiting
         calls = []
         for each in ids:
             count = len(waiting) + 1
@@ -124,14 +128,31 @@ def test_calls_share_a_request_and_each_gets_its_own_results(flavour):
         _, first, _ = program.occupy()
         [one] = program.line_up("a")
         many = program.call("publish_many", [Event("a", event_id=each) for each in "bc"])
-        router = program.client._router
-        until(lambda: len(router.publisher_of(router.shards[0])._sharing._waiting) == 2)
+        until(lambda: len(program.publisher._sharing._waiting) == 2)
 
         first.store()
         program.next().store()
 
         found = [(each.event_id, each.position) for each in (one.result(), *many.result())]
         assert found == [("a", 0), ("b", 1), ("c", 2)]
+
+
+@flavours
+def test_calls_that_wake_one_another_all_get_their_results(flavour):
+    with Program(flavour, timeout=2 * PATIENCE_SECONDS) as program:
+        program.client._runtime.woken_at_once = 2
+        _, first, _ = program.occupy()
+        calls = program.line_up(*"abcdefg")
+        first.store()
+        shared = program.next()
+        if calls[2].cancel():  # A thread cannot be cancelled.
+            until(lambda: len(program.publisher._calls) == 8)
+            del calls[2]
+
+        shared.store()
+
+        found = [each.result(PATIENCE_SECONDS).event_id for each in calls]
+        assert "".join(found) == ("abdefg" if flavour == "asyncio" else "abcdefg")
 
 
 def test_a_call_that_is_alone_sends_from_its_own_thread():
@@ -317,6 +338,58 @@ def test_no_ack_waits_for_another_handler_and_it_takes_the_next_message(flavour)
         assert (ack.body["positions"], ack.body["consume"]["max"]) == ([1], 1)
         assert len(program.requests) == 3
         slow.set_result(None)
+
+
+@flavours
+def test_jobs_that_arrive_together_all_begin_although_none_ends(flavour):
+    slow, began = Future(), []
+    with Program(flavour) as program:
+
+        async def handle(message):
+            began.append(message.position)
+            await program.wait_for(slow)
+
+        begin_work(program, handle, *range(1, 16))
+
+        until(lambda: sorted(began) == list(range(1, 16)))
+        slow.set_result(None)
+
+
+@flavours
+def test_a_worker_stops_only_when_its_acks_are_answered_and_a_refused_one_goes_back(flavour):
+    stop, errors = threading.Event(), []
+
+    async def handle(_):
+        stop.set()
+
+    with Program(flavour) as program:
+        worker = begin_work(program, handle, 1, stop=stop, on_error=lambda e, _: errors.append(e))
+        for _ in ("shared", "alone"):
+            ack = program.next()
+            assert (ack.path, worker.done()) == ("/queue/ack", False)
+            ack.response.set_result(problem(400, "invalid_request"))
+        nack = program.next()
+        assert (nack.path, nack.body["positions"], worker.done()) == ("/queue/nack", [1], False)
+        nack.response.set_result(ok())
+
+        worker.result(PATIENCE_SECONDS)
+        assert [each.code for each in errors] == ["invalid_request"]
+
+
+def test_waits_that_share_a_timer_each_end_in_time():
+    async def main():
+        runtime = OnAsyncio(False, None)
+        long, answered, short, other = (runtime.channel() for _ in range(4))
+        times = zip(
+            (long, answered, short, other), (2 * PATIENCE_SECONDS, 0.2, 0.2, 0.2), strict=True
+        )
+        first, *waits = [asyncio.create_task(each.get(seconds)) for each, seconds in times]
+        await asyncio.sleep(0)
+        answered.put("item")
+        async with asyncio.timeout(PATIENCE_SECONDS):
+            return await asyncio.gather(*waits), first.done()
+
+    assert asyncio.run(main()) == (["item", None, None], False)
 
 
 def test_a_refused_ack_gives_back_what_its_lost_attempt_may_have_taken():

@@ -3,6 +3,7 @@
 import asyncio
 import inspect
 import math
+import sys
 from collections.abc import Callable, Coroutine
 from contextlib import AbstractAsyncContextManager, aclosing
 from functools import partial
@@ -32,6 +33,7 @@ EARLY_SHARE = 0.01
 
 class OnAsyncio(Runtime):
     worth_a_request = 16
+    woken_at_once = sys.maxsize
 
     def __init__(
         self, verify: SSLContext | bool, transport: httpx.AsyncBaseTransport | None

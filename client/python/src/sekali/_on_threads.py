@@ -54,6 +54,7 @@ def blocking[**P, T](
 
 class OnThreads(Runtime):
     worth_a_request = 64  # Each step of a request competes with the handlers for the GIL.
+    woken_at_once = 64  # Each thread that waits for the GIL asks for it again every 5 ms.
 
     def __init__(self, verify: SSLContext | bool, transport: httpx.BaseTransport | None) -> None:
         super().__init__()

@@ -14,7 +14,13 @@ class Publisher:
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
         self._timeout = cluster.settings.timeout
-        self._sharing = Sharing(cluster.runtime, self._send_shared, self._timeout, self._half)
+        self._sharing = Sharing(
+            cluster.runtime,
+            self._send_shared,
+            self._timeout,
+            self._half,
+            cluster.runtime.woken_at_once,
+        )
         self._calls: set[Share[None]] = set()
         self._succeeded_at = -math.inf
 

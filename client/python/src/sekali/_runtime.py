@@ -91,6 +91,8 @@ class Runtime(ABC):
     """Why the latest attempt has failed, for a report that cannot await the end of its call."""
     worth_a_request: int
     """For fewer calls, a second request costs more than its overlap with the first gains."""
+    woken_at_once: int
+    """How many calls the response to a shared request wakes."""
     monotonic = staticmethod(time.monotonic)
     wall = staticmethod(time.time)
     # The shared generator may be seeded by the program, which relies on its sequence.

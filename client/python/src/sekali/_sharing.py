@@ -16,6 +16,7 @@ import threading
 from collections import deque
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from ._attempts import Attempts
@@ -52,6 +53,7 @@ class Share[T]:
     request: SharedRequest[T] | None = None
     on_end: Callable[[Any], None]
     """It gets the share, perhaps under the lock."""
+    wake_next: Callable[[], None] | None = None
 
     def __init__(self, item: T, events: bytes, count: int, key: object = None) -> None:
         """Only calls with the same `key` can share a request."""
@@ -131,11 +133,14 @@ class Sharing[T]:
         send: Callable[[SharedRequest[T]], Awaitable[Reply]],
         timeout: float = math.inf,
         shares_max: Callable[[], int] = lambda: SHARED_EVENTS_MAX,
+        woken_at_once: int = SHARED_EVENTS_MAX,
     ) -> None:
+        """Of the calls that have joined a request, each further one is woken by an earlier one."""
         self._runtime = runtime
         self._send = send
         self._timeout = timeout
         self._shares_max = shares_max
+        self._woken_at_once = woken_at_once
         self._pid = os.getpid()
         self._waiting: deque[Share[T]] = deque()
         self._lock = threading.Lock()
@@ -179,6 +184,8 @@ class Sharing[T]:
             if not share.has_ended:
                 with self._lock:
                     share.end()
+            if share.wake_next is not None:
+                share.wake_next()
 
     def _extend(self, share: Share[T]) -> None:
         """The wait in a backlog counts only while that does not move."""
@@ -276,6 +283,9 @@ class Sharing[T]:
             raise ValueError("the response does not have one result for each event")
         place = 0
         with self._lock:
+            served = [share for share in request.shares if not share.has_ended]
+            for earlier, later in zip(served, served[self._woken_at_once :], strict=False):
+                earlier.wake_next, later.on_end = partial(later.on_end, later), lambda _: None
             for share in request.shares:
                 if not share.has_ended:
                     share.results = results[place : place + share.count]
