@@ -61,18 +61,23 @@ class Mail:
 class Run:
     """One system in a process of its own, which prints its rates and ends with the last job."""
 
-    def __init__(self, case: str, jobs: int, address: str) -> None:
+    def __init__(self, system: str, case: str, address: str, jobs: int) -> None:
         self.name, self.case, self.address = case, CASES[case], address
         self.jobs = round(jobs * self.case.share_of_jobs)
         self.topic = uuid.uuid4().hex
-        self._ran: list[tuple[float, int]] = []
+        self._ran: dict[int, float] = {}
+        # SAQ runs a few jobs twice in some of its runs.
+        self._may_repeat = system in PEERS
         threading.Thread(target=self._end, daemon=True).start()
 
     def fields(self, n: int) -> dict[str, Any]:
         return {"n": n, "to": f"user-{n}@example.com", "text": "x" * self.case.text_bytes}
 
     def ran(self, n: int) -> None:
-        self._ran.append((time.perf_counter(), n))
+        if n in self._ran and not self._may_repeat:
+            os.write(2, b"a job has run twice\n")
+            os._exit(1)
+        self._ran.setdefault(n, time.perf_counter())
 
     @contextmanager
     def timed(self) -> Iterator[None]:
@@ -97,8 +102,7 @@ class Run:
 
     def _end(self) -> None:
         until(lambda: len(self._ran) >= self.jobs)
-        assert sorted(n for _, n in self._ran) == list(range(self.jobs)), "a job has run twice"
-        self._print(max(self._ran)[0] - min(self._ran)[0])
+        self._print(max(self._ran.values()) - min(self._ran.values()))
         os._exit(0)
 
     def _print(self, seconds: float) -> None:
@@ -284,7 +288,5 @@ if __name__ == "__main__":
     options = parser.parse_args()
     if options.run is None:
         main(options)
-    elif started := (OURS | PEERS)[options.run[0]](
-        Run(options.run[1], options.jobs, options.run[2])
-    ):
+    elif started := (OURS | PEERS)[options.run[0]](Run(*options.run, options.jobs)):
         asyncio.run(started)
