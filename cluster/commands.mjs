@@ -134,7 +134,7 @@ export const COMMANDS = /** @type {const} */ ({
       'id-column': ['NAME', 'with --csv: the column that has the id of each event'],
       dialect: [
         'NAME',
-        'with --csv: spreadsheet (quotes), database (the backslashes of PostgreSQL and MySQL) or plain (neither)',
+        'with --csv: spreadsheet (quotes), database (the backslashes of PostgreSQL and MySQL), mysql-enclosed (both) or plain (neither)',
       ],
       nodes: NODES,
       rate: ['N', 'events per second (as many as possible; or RATE_PER_SEC)'],

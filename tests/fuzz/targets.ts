@@ -426,6 +426,7 @@ export const TARGETS: Readonly<Record<string, Target>> = {
       CSV,
       'sep=;\rOrders;;\r\r"I\rD"; id ;\r1;é;\r;;\r',
       'id\ta\n1\t5"\n2\n',
+      'id,a\n"1","\\"\\\\"\n"2",\\N\n',
       'id\ta\n1\t"a""\nb"\n2\t\\N\n3\ta\\\n\\t\n',
     ],
     // The parser builds an Error for each row of another width, which takes 15 µs.
@@ -435,7 +436,7 @@ export const TARGETS: Readonly<Record<string, Target>> = {
         yield* chunksOf(bytes)
       }
       const csv = { topic: 'a', source: '', idColumn: 'id', tell() {} }
-      for (const dialect of [undefined, 'database'] as const)
+      for (const dialect of [undefined, 'database', 'mysql-enclosed'] as const)
         for await (const _ of csvEvents(chunks(), 'a.csv', { ...csv, dialect }));
     },
     refusal: CommandError,

@@ -5,7 +5,7 @@
 
 import { nameFault } from '../../../client/contract/api/topic.ts'
 import type { Source, SourceItem } from '../../shipper/outgoing.ts'
-import { rowsOfAnyDialect } from './csv-dialect.ts'
+import { readingOf, refuseIfDoubtful } from './csv-dialect.ts'
 import { NULL } from './csv-escapes.ts'
 import {
   CSV_HEAD_BYTES_MAX,
@@ -63,14 +63,15 @@ export async function* csvEvents(
       yield* chunks
     }
     const itemOf = rowReader(header, options)
-    const layout = { separators, endsAtCr: head[row.end - 1] === CR }
-    const dialect = options.dialect ?? dialectOf(header)
-    const batches =
-      dialect === null
-        ? rowsOfAnyDialect(rest(), layout, row.lastLine + 1, fitting(header))
-        : csvRows(rest(), { ...layout, dialect }, row.lastLine + 1)
-    for await (const rows of batches) {
-      for (const item of rows.map(itemOf)) if (item !== null) yield item
+    const reading = readingOf(header)
+    const dialect = options.dialect ?? reading.dialect
+    const layout = { separators, dialect, endsAtCr: head[row.end - 1] === CR }
+    for await (const rows of csvRows(rest(), layout, row.lastLine + 1)) {
+      for (const one of rows) {
+        if (options.dialect === undefined) refuseIfDoubtful(one, reading)
+        const item = itemOf(one)
+        if (item !== null) yield item
+      }
     }
   } catch (error) {
     if (!(error instanceof BrokenRow)) throw error
@@ -82,17 +83,6 @@ export async function* csvEvents(
   } finally {
     await chunks.return(undefined)
   }
-}
-
-/** Null if only the rows can tell. */
-function dialectOf({ separators, row }: Header): Dialect | null {
-  return separators.includes('\t') && !/(?:^|\t)"/.test(row.raw) ? null : 'spreadsheet'
-}
-
-function fitting({ names }: Header): (valueCount: number) => boolean {
-  /** A separator at the end of the header does not ask for one in each row. */
-  const valuesMin = names.findLastIndex(Boolean) + 1
-  return (valueCount) => valuesMin <= valueCount && valueCount <= names.length
 }
 
 /** More than CSV_HEAD_BYTES_MAX, unless the file ends before. */
@@ -113,7 +103,8 @@ async function headOf(chunks: AsyncGenerator<Buffer>): Promise<Buffer> {
 function rowReader(header: Header, { topic, source, idColumn }: CsvOptions) {
   const { names } = header
   const idPlace = names.indexOf(fieldNameOf(idColumn))
-  const fits = fitting(header)
+  /** A separator at the end of the header does not ask for one in each row. */
+  const valuesMin = names.findLastIndex(Boolean) + 1
   const taken = new Set(names)
   const fields = names.map((name, at) => {
     let field = name || `column_${at + 1}`
@@ -127,7 +118,7 @@ function rowReader(header: Header, { topic, source, idColumn }: CsvOptions) {
     const bad = (reason: string): SourceItem => ({ type: 'bad', place, reason })
     if (widthOf(row) === 0) return null
     if (!row.isUtf8) return bad(NOT_UTF8)
-    if (!fits(values.length)) {
+    if (values.length < valuesMin || values.length > names.length) {
       const count = values.length === 1 ? '1 value' : `${values.length} values`
       return bad(`has ${count}, but the header has ${names.length}`)
     }

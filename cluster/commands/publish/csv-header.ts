@@ -1,7 +1,7 @@
 // Finds the header of a CSV file, and with it the separator: it is the row that has the column of the ids.
 
 import { CommandError } from '../common/args.ts'
-import { BrokenRow, csvRows, type Dialect, type Row } from './csv-rows.ts'
+import { ASK_FOR_DIALECT, BrokenRow, csvRows, type Dialect, type Row } from './csv-rows.ts'
 
 /** The header must end within so many bytes and rows. */
 export const CSV_HEAD_BYTES_MAX = 64 * 1024
@@ -115,5 +115,6 @@ function likeliest(candidates: readonly Header[]): Row | undefined {
 function lacks(idColumn: string, { values }: Row): string {
   const all = values.map((value) => JSON.stringify(value)).join(', ')
   const shown = all.length > SHOWN_LENGTH_MAX ? `${all.slice(0, SHOWN_LENGTH_MAX)}…` : all
-  return `is taken for the header, and has no column ${JSON.stringify(idColumn)}, only ${shown}`
+  const advice = values.some((value) => value.startsWith('"')) ? `. ${ASK_FOR_DIALECT}` : ''
+  return `is taken for the header, and has no column ${JSON.stringify(idColumn)}, only ${shown}${advice}`
 }

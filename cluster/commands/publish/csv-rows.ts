@@ -5,15 +5,15 @@
 
 import { isUtf8 } from 'node:buffer'
 import { finished } from 'node:stream/promises'
-import { CsvError, Parser } from 'csv-parse'
+import { CsvError, type Options, Parser } from 'csv-parse'
 import { goesOn, NULL, rejoined, unescaped } from './csv-escapes.ts'
 
-export const CSV_ROW_BYTES_MAX = 1024 * 1024
+const CSV_ROW_BYTES_MAX = 1024 * 1024
 
-/** How a value can hold a separator: between quotes, behind a backslash, or not at all. */
-export type Dialect = 'spreadsheet' | 'database' | 'plain'
+/** How a value can hold a separator: between quotes, behind a backslash, with both, or not at all. */
+export type Dialect = 'spreadsheet' | 'database' | 'mysql-enclosed' | 'plain'
 
-export interface Layout {
+interface Layout {
   readonly separators: readonly string[]
   readonly dialect: Dialect
   /** Whether a CR alone ends a row. MySQL does not escape one in a value. */
@@ -39,15 +39,22 @@ type Parsed = { readonly record: readonly string[]; readonly raw: string }
 /** The rest of the file cannot be read. The message begins with the line. */
 export class BrokenRow extends Error {}
 
-/** No spreadsheet writes such a row. */
-export class Misquoted extends BrokenRow {}
-
-const IF_TEXT = 'if quotes are text in this file, use --dialect plain or --dialect database'
-const UNCLOSED = `has a quote that is never closed; ${IF_TEXT}`
-const MISQUOTED = `has a quote that closes within its value, or never; write a quote in a value as "", or, ${IF_TEXT}`
+export const ASK_FOR_DIALECT = [
+  'It is safe to repeat the command, because no row is stored twice. Say who has written the file:',
+  '--dialect spreadsheet (quotes enclose a value), --dialect database (PostgreSQL, MySQL: a backslash escapes),',
+  '--dialect mysql-enclosed (ENCLOSED BY: both) or --dialect plain (quotes and backslashes are text)',
+].join(' ')
+const UNCLOSED = `has a quote that is never closed. ${ASK_FOR_DIALECT}`
+const MISQUOTED = `has a quote that closes within its value, or never; a spreadsheet writes a quote in a value as "". ${ASK_FOR_DIALECT}`
 const TOO_LONG = `begins a row of more than ${CSV_ROW_BYTES_MAX} bytes`
-const UNESCAPED =
-  'has a backslash that escapes nothing; if backslashes are text in this file, use --dialect plain or --dialect spreadsheet'
+const UNESCAPED = `has a backslash that this dialect cannot read. ${ASK_FOR_DIALECT}`
+
+/** Between quotes, `\N` is text. */
+const ENCLOSED: Options = {
+  escape: '\\',
+  relax_quotes: false,
+  cast: (value, { quoting }) => (value === NULL && !quoting ? null : value),
+}
 
 /** Yields the rows of a chunk together. An empty line is a row with one empty value. */
 export async function* csvRows(
@@ -60,9 +67,14 @@ export async function* csvRows(
   let line = firstLine
   let end = 0
   const broken = (reason: string) => new BrokenRow(`line ${line} ${reason}`)
-  const hasQuotes = dialect === 'spreadsheet'
+  const hasQuotes = dialect === 'spreadsheet' || dialect === 'mysql-enclosed'
   /** The lines of a database's row so far. */
   const held: Parsed[] = []
+  function rowFrom(parsed: Parsed, bytes: number): Row {
+    if (dialect === 'database') return escapedRowOf(held.splice(0), separators.at(-1)!, line, bytes)
+    if (dialect === 'mysql-enclosed') return enclosedRowOf(parsed, line, bytes)
+    return rowOf(parsed, line, hasQuotes ? line + lineBreaksIn(parsed.record) : line, bytes)
+  }
   const parser = new Parser({
     // One character for each byte, so that bytes which are not UTF-8 can be told from U+FFFD.
     encoding: 'latin1',
@@ -72,17 +84,15 @@ export async function* csvRows(
     relax_column_count: true,
     relax_quotes: true,
     raw: true,
+    ...(dialect === 'mysql-enclosed' && ENCLOSED),
     on_record: (given, { bytes }) => {
       const parsed = given as unknown as Parsed
-      if (hasQuotes && isMisquoted(parsed)) throw new Misquoted(`line ${line} ${MISQUOTED}`)
+      if (dialect === 'spreadsheet' && isMisquoted(parsed)) throw broken(MISQUOTED)
       if (dialect === 'database') {
         held.push(parsed)
         if (goesOn(parsed.record.at(-1)!)) return null
       }
-      const row =
-        dialect === 'database'
-          ? escapedRowOf(held.splice(0), separators.at(-1)!, line, bytes)
-          : rowOf(parsed, line, hasQuotes ? line + lineBreaksIn(parsed.record) : line, bytes)
+      const row = rowFrom(parsed, bytes)
       rows.push(row)
       line = row.lastLine + 1
       end = bytes
@@ -95,7 +105,7 @@ export async function* csvRows(
   for await (const chunk of chunks) {
     const error = await new Promise((resolve) => parser.write(chunk, resolve))
     yield rows.splice(0)
-    if (error) throw error
+    if (error) throw error instanceof CsvError ? broken(MISQUOTED) : error
     read += chunk.length
     // The parser's own limit does not count separators.
     if (read - end > CSV_ROW_BYTES_MAX)
@@ -132,6 +142,15 @@ function rowOf({ record, raw }: Parsed, line: number, lastLine: number, end: num
     (isAscii ? bytes : Buffer.from(bytes, 'latin1').toString()).replace(LINE_BREAKS, '\n'),
   )
   return { line, lastLine, end, values, raw, isUtf8: isAscii || isUtf8(Buffer.from(raw, 'latin1')) }
+}
+
+/** The parser drops the backslash before any character, which would make a 0 of `\0`. */
+function enclosedRowOf({ record: cast, raw }: Parsed, line: number, end: number): Row {
+  const isNull = cast.map((value) => value === null)
+  const backslashes = raw.replaceAll(/\\[\\"\r\n]/g, '').split('\\').length - 1
+  if (backslashes > isNull.filter(Boolean).length) throw new BrokenRow(`line ${line} ${UNESCAPED}`)
+  const record = cast.map((value) => value ?? NULL)
+  return { ...rowOf({ record, raw }, line, line + lineBreaksIn(record), end), isNull }
 }
 
 function escapedRowOf(lines: readonly Parsed[], separator: string, line: number, end: number): Row {

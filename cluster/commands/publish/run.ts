@@ -36,7 +36,7 @@ import { syntheticEvents } from './synthetic.ts'
 const INTERRUPTED = 130
 const DEADLINE_S = 30
 const DEADLINE_S_MAX = 86_400
-const DIALECTS = ['spreadsheet', 'database', 'plain'] as const
+const DIALECTS = ['spreadsheet', 'database', 'mysql-enclosed', 'plain'] as const
 const UNCOMPARED =
   'of the duplicates may be conflicts, and so be discarded. A node tells that only to a client with the right read'
 const DELETED =

@@ -44,8 +44,8 @@ const EVENTS = [
 test.each([
   ['commas', TABLE],
   ['semicolons', TABLE.replaceAll(',', ';')],
-  ['tabs', TABLE.replaceAll(',', '\t')],
-  ['bars', TABLE.replaceAll(',', '|')],
+  ['tabs and a header in quotes', TABLE.replaceAll(',', '\t').replace('Note', '"Note"')],
+  ['bars and a header in quotes', TABLE.replaceAll(',', '|').replace('Note', '"Note"')],
   ['a space after each comma', TABLE.replaceAll(',', ', ')],
   ['CRLF', TABLE.replaceAll('\n', '\r\n')],
   ['CR', TABLE.replaceAll('\n', '\r')],
@@ -112,7 +112,7 @@ test.each([
   ['an id that pandas has rounded', '8.209829119461545e+17,b', 'has rounded'],
   ['a negative rounded id', '-1e+16,b', 'has rounded'],
   ['an id that awk has rounded', '1.23457e+06,b', 'has rounded'],
-  ...['NULL', '\\N', '#N/A', '#REF!'].map((id) => [`the id ${id}`, `${id},b`, 'a missing value']),
+  ...['NULL', '"\\N"', '#N/A', '#REF!'].map((id) => [`the id ${id}`, `${id},b`, 'a missing value']),
   ['too few values', '2', 'has 1 value, but the header has 2'],
   ['a comma without quotes', '2,Smith,', 'has 3 values, but the header has 2'],
   ['Windows-1252', '2,caf\xe9', 'is not UTF-8'],
@@ -182,6 +182,7 @@ describe('the real exports of exports/make.sh', () => {
 
   describe.each([
     ['postgresql.tsv', null],
+    ['postgresql.psv', null],
     ['mariadb-batch.tsv', 'NULL'],
     ['mariadb-outfile.tsv', null],
   ])('%s', (name, missing) => {
@@ -189,9 +190,29 @@ describe('the real exports of exports/make.sh', () => {
       expect(payloadsOf(await read(sample(name), 'id', 'database'))).toEqual(rowsWith(missing))
     })
 
-    test('without a dialect is published up to its first backslash', async () => {
-      const rows = rowsWith(missing).slice(0, 6)
-      expect(payloadsOf(await read(sample(name)))).toEqual([...rows, TWO_WAYS(8)])
+    test('without a dialect is published up to its first value in quotes', async () => {
+      const rows = rowsWith(missing).slice(0, 2)
+      expect(payloadsOf(await read(sample(name)))).toEqual([...rows, TWO_WAYS(4)])
+    })
+  })
+
+  describe.each(['mariadb-enclosed.tsv', 'mariadb-enclosed.csv'])('%s', (name) => {
+    test('has the values of the database in its dialect', async () => {
+      const items = await read(sample(name), 'id', 'mysql-enclosed')
+
+      expect(payloadsOf(items)).toEqual(rowsWith(null))
+      expect(items.at(-1)![0]).toBe('line 19')
+    })
+
+    test('names its dialect if another one keeps the quotes of its header', async () => {
+      await expect(read(sample(name), 'id', 'database')).rejects.toThrow('--dialect mysql-enclosed')
+    })
+
+    test('without a dialect ends at its first escape, and names its dialect', async () => {
+      expect(payloadsOf(await read(sample(name)))).toEqual([
+        rowsWith(null)[0],
+        ['a.csv', expect.stringMatching(/^line 3 .* --dialect mysql-enclosed/)],
+      ])
     })
   })
 
@@ -199,62 +220,108 @@ describe('the real exports of exports/make.sh', () => {
     ['postgresql-csv.tsv', '\t'],
     // A cell of LibreOffice holds no tab.
     ['libreoffice.tsv', ''],
-    ['libreoffice-utf16-quoted.tsv', ''],
-  ])('%s needs no dialect', async (name, tab) => {
-    for (const dialect of [undefined, 'spreadsheet'] as const)
-      expect(payloadsOf(await read(sample(name), 'id', dialect))).toEqual(rowsWith('', tab))
+  ])('%s asks for its dialect, and then has the values of the table', async (name, tab) => {
+    const rows = rowsWith('', tab)
+
+    expect(payloadsOf(await read(sample(name)))).toEqual([rows[0], TWO_WAYS(3)])
+    expect(payloadsOf(await read(sample(name), 'id', 'spreadsheet'))).toEqual(rows)
+  })
+
+  test('a spreadsheet with a header in quotes needs no dialect', async () => {
+    expect(payloadsOf(await read(sample('libreoffice-utf16-quoted.tsv')))).toEqual(rowsWith('', ''))
   })
 })
 
-describe('a tab-separated file without a dialect', () => {
-  const TSV_START = `id\tnote\n0\t${'x'.repeat(70_000)}\n`
-  /** The rows come byte by byte, behind the bytes that hold the header. */
-  async function notesOf(rows: string, dialect?: Dialect) {
-    const bytes = [...Buffer.from(rows)].map((byte) => Buffer.of(byte))
-    const items = await read([Buffer.from(TSV_START), ...bytes], 'id', dialect)
-    return items.slice(1).map((item) => (item[2] as { note: string } | undefined)?.note ?? item)
-  }
+/** The rows come byte by byte, behind the bytes that hold the header. */
+async function notesOf(header: string, rows: string, dialect?: Dialect) {
+  const start = `${header}\n${header.replace('note', 'x'.repeat(70_000))}\n`
+  const bytes = [...Buffer.from(rows)].map((byte) => Buffer.of(byte))
+  const items = await read([Buffer.from(start), ...bytes], 'id', dialect)
+  return items.slice(1).map((item) => (item[2] ? (item[2] as { note: unknown }).note : item))
+}
+
+describe.each(['\t', '|'])('a file with the separator %j and without a dialect', (separator) => {
+  const notes = (rows: string, dialect?: Dialect) =>
+    notesOf(`id${separator}note`, rows.replaceAll('\t', separator), dialect)
 
   test.each([
-    ['a quote that closes early', '1\t"Low"\n2\t"Heroes" (live)\n', ['"Low"', '"Heroes" (live)']],
-    ['a doubled quote', '1\t"a, b"\n2\t"5"" disk"\n3\tC:\\temp\n', ['a, b', '5" disk', 'C:\\temp']],
-    ['a line break between quotes', '1\t"a"\r\n2\t"b\r\nc"\r\n', ['a', 'b\nc']],
-    ['a tab between quotes', '1\t"a\tb"\n', ['a\tb']],
-    ['a backslash that is no escape', '1\tC:\\temp\n2\tC:\\Users\n', ['C:\\temp', 'C:\\Users']],
-    ['a path, and later quotes', '1\tC:\\Users\n2\t"a""b"\n', ['C:\\Users', 'a"b']],
-    ['a CR within a value', '1\ta\rb\n', ['a\nb']],
-  ])('shows it by %s', async (_, rows, notes) => {
-    expect(await notesOf(rows)).toEqual(notes)
+    ['a quote that closes early', '"Heroes" (live)', '"Heroes" (live)'],
+    ['a backslash that is no escape', 'C:\\Users', 'C:\\Users'],
+    ['a CR within a value', 'a\rb', 'a\nb'],
+  ])('goes on behind %s, which decides nothing for other rows', async (_, written, note) => {
+    for (const next of ['"Low"', 'C:\\temp'])
+      expect(await notes(`1\t${written}\n2\tb\n3\t${next}\n`)).toEqual([note, 'b', TWO_WAYS(5)])
   })
 
   test.each([
     ['a value in quotes', '2\t"Low"\n'],
+    ['an empty value in quotes', '2\t""\n'],
+    ['a doubled quote', '2\t"say ""hi"""\n3\tl1\\nl2\n4\t"big\n5\t12"\n'],
+    ['a separator between quotes', '2\t"a\tb"\n'],
+    ['a line break between quotes', '2\t"b\r\nc"\r\n'],
     ['quotes that would merge two rows', '2\t"a\n3\tb"\n'],
+    ['quotes that would merge rows of other widths', '2\t"big\tx\n3\tmid\n4\t12"\n'],
     ['a quote that is never closed', '2\t"a\n3\tb\n'],
-    ['quotes of both kinds', '2\t"a""b"\n3\t"Heroes" (live)\n'],
-    ['a doubled quote beside a NULL', '2\t"a""b"\n3\t\\N\n'],
     ['an escaped line break between quotes', '2\t"a\\\nb"\n'],
     ['a CR between quotes, as MySQL leaves it', '2\t"a\rb"\n'],
-    ['a doubled quote beside an escaped line break', '2\t"a""b"\n3\ta\\\nb\n'],
     ['escaped quotes', '2\t"a \\"b\\" c"\n'],
     ['an escape', '2\tC:\\temp\n'],
     ['a NULL', '2\t\\N\n'],
     ['a backslash that would merge two rows', '2\ta\\\n3\tb\n'],
   ])('ends at %s, and names the option', async (_, rows) => {
-    expect(await notesOf(`1\ta\n${rows}`)).toEqual(['a', TWO_WAYS(4)])
+    expect(await notes(`1\ta\n${rows}`)).toEqual(['a', TWO_WAYS(4)])
   })
 
   test('is as written with the dialect plain', async () => {
-    expect(await notesOf('1\t"a\n2\t\\N\n3\tb"\n', 'plain')).toEqual(['"a', '\\N', 'b"'])
+    expect(await notes('1\t"a\n2\t\\N\n3\tb"\n', 'plain')).toEqual(['"a', '\\N', 'b"'])
   })
+})
 
-  test('loses no row behind those that it has looked at', async () => {
-    const rows = Array.from({ length: 300 }, (_, id) => `${id}\t"${'x'.repeat(5_000)}""\n"\n`)
+test.each([
+  ['"Doe, John"', '"Doe, John"'],
+  [`"\x1b${'x'.repeat(99)}"`, `" ${'x'.repeat(58)}…`],
+])(
+  'the question for a dialect shows the value, and says that a repeat is safe',
+  async (value, shown) => {
+    expect(await read(`id\tnote\n1\t${value}\n`)).toEqual([
+      ['a.csv', expect.stringContaining(`the value ${shown}. It is safe to repeat the command`)],
+    ])
+  },
+)
 
-    const items = await read(['id\tnote\n', ...rows].map((row) => Buffer.from(row)))
+test.each([
+  ['id,note', '1,\\N\n'],
+  ['id;note', '1;\\N\n'],
+  ['"id"\t"note"', '"1"\t\\N\n'],
+  ['"id"\t"note"', '"1"\t"C:\\\\new"\n'],
+  ['"id","note"', '"1","C:\\\\new"\n'],
+  ['"id","note"', '"1","a\\\nb"\n'],
+])('below the header %j, the row %j of a database asks for a dialect', async (header, row) => {
+  expect(await notesOf(header, row)).toEqual([TWO_WAYS(3)])
+})
 
-    expect(items.map(([place]) => place)).toEqual(rows.map((_, id) => `line ${2 + 2 * id}`))
-  })
+test.each(['id,note', '"id","note"'])(
+  'below the header %s, ordinary backslashes are text',
+  async (header) => {
+    const notes = ['C:\\temp', 'C:\\', '\\\\server\\share', '\\N', '{"a":"C:\\\\new"}', 'a,\\N,b']
+    const rows = notes.map((note, id) => `${id},"${note.replaceAll('"', '""')}"\n`)
+
+    expect(await notesOf(header, rows.join(''))).toEqual(notes)
+  },
+)
+
+test.each([
+  ['a NUL', '"a\\0"', /^line 5 has a backslash/],
+  ['a backslash that escapes nothing', '"C:\\New"', /^line 5 has a backslash/],
+  ['a doubled quote', '"a""b"', /^line 5 has a quote/],
+])('an export with ENCLOSED BY ends at %s', async (_, value, reason) => {
+  const rows = `1,"\\"a\\\\"\n2,\\N\n3,${value}\n4,"d"\n`
+
+  expect(await notesOf('id,note', rows, 'mysql-enclosed')).toEqual([
+    '"a\\',
+    null,
+    ['a.csv', expect.stringMatching(reason)],
+  ])
 })
 
 test.each([

@@ -10,11 +10,17 @@ hex=$(od -An -v -tx1 titles.json | tr -d ' \n')
 rows="SELECT id, title, title AS again FROM json_array_elements_text(convert_from('\\x$hex', 'UTF8')::json) WITH ORDINALITY AS t (title, id)"
 psql -c "COPY ($rows) TO STDOUT (HEADER)" >postgresql.tsv
 psql -c "COPY ($rows) TO STDOUT (HEADER, FORMAT csv, DELIMITER E'\t')" >postgresql-csv.tsv
+psql -c "COPY ($rows) TO STDOUT (HEADER, DELIMITER '|')" >postgresql.psv
 
 rows="SELECT id, title, title AS again FROM JSON_TABLE(CONVERT(x'$hex' USING utf8mb4), '\$[*]' COLUMNS (id FOR ORDINALITY, title TEXT CHARSET utf8mb4 PATH '\$')) AS t"
 mariadb --default-character-set=utf8mb4 --batch -e "$rows" >mariadb-batch.tsv
-mariadb -e "SELECT 'id', 'title', 'again' UNION ALL $rows INTO OUTFILE '$work/out' CHARSET utf8mb4"
-cp "$work/out" mariadb-outfile.tsv
+outfile() {
+  mariadb -e "SELECT 'id', 'title', 'again' UNION ALL $rows INTO OUTFILE '$work/$1' CHARSET utf8mb4 $2"
+  cp "$work/$1" .
+}
+outfile mariadb-outfile.tsv ''
+outfile mariadb-enclosed.tsv "FIELDS ENCLOSED BY '\"'"
+outfile mariadb-enclosed.csv "FIELDS TERMINATED BY ',' OPTIONALLY ENCLOSED BY '\"'"
 
 # The options are the separator, the quote, the encoding (UTF-8 or UTF-16), and whether to quote all text.
 soffice --headless --infilter=CSV:9,34,76 --convert-to ods --outdir "$work" postgresql-csv.tsv
