@@ -57,7 +57,7 @@ const explorerQuerySchema = z.object({
   context: parameter('The position of an event whose neighbours are shown.'),
   pattern: parameter('FIELD:PATTERN. Only events whose field has this pattern.'),
   by: parameter('The field that splits the chart.'),
-  mask: parameter('With true, `by` groups by pattern.'),
+  mask: parameter('Whether `by` groups by pattern. By default, only if it has too many values.'),
   of: parameter('The numeric field whose percentiles the chart shows.'),
   tab: parameter('With patterns, the page lists patterns instead of events.'),
 })

@@ -650,7 +650,7 @@ describe('live', () => {
 
     cluster.signal('n1', 'SIGSTOP')
     try {
-      await page.getByText('This node is slow to respond.').waitFor()
+      await page.getByText('This node does not answer in time.').waitFor()
       expect(await page.locator('#progress').textContent()).not.toContain('Following')
     } finally {
       cluster.signal('n1', 'SIGCONT')
@@ -854,6 +854,25 @@ test.runIf(IS_FULL)('a download says so if the browser cannot keep all digits', 
   await button(page, 'NDJSON').click()
 
   await says(page, '#shared').toContain('Downloaded 2 events. This browser rounds')
+})
+
+test('among too many paths, the slow route is charted unless masking is switched off', async () => {
+  const payloads = Array.from({ length: 2_400 }, (_, n) =>
+    n < 50 ? { path: '/checkout', ms: 4_000 } : { path: `/users/${n}`, ms: n % 200 ? 30 : 5_000 },
+  )
+  const events = payloads.map((payload, n) => ({ topic: 'ids', event_id: `${n}`, payload }))
+  while (events.length > 0) await publish(events.splice(0, 800))
+  const { page } = await open('/explore?topic=ids&of=ms&by=path')
+
+  await says(page, '#split-note').toContain('There are too many values')
+  expect(await page.locator('#split-rows th').allTextContents()).toEqual([
+    '/checkout',
+    '/users/<*>',
+  ])
+
+  await page.getByLabel('Mask numbers and ids').uncheck()
+  await says(page, '#split-note').toContain('There are too many groups')
+  expect(parameter(page, 'mask')).toBe('false')
 })
 
 test.runIf(IS_FULL)(

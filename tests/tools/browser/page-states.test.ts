@@ -254,6 +254,22 @@ test('a missing right and a withdrawn token are refusals, and no outage', async 
   expect(await page.locator('body').innerText()).not.toMatch(/no answer|not answer/i)
 })
 
+test('the forms say when the node does not answer them', async () => {
+  const { page } = await show(overview(), {}, ({ clock }) => clock.install())
+  await page.route(/\/(publish|seen)$/, () => {})
+
+  for (const form of ['send', 'seen']) {
+    await page.locator(`#${form}-topic`).fill('orders')
+    await page.locator(`#${form}-id`).fill('o-1')
+    await page.locator(`#${form}-id`).press('Enter')
+  }
+  await page.clock.runFor(4_000)
+
+  const overdue = 'This node does not answer in time. Still waiting …'
+  await expect.poll(() => text(page, '#send-answer')).toBe(`It may still be stored. ${overdue}`)
+  expect(await text(page, '#seen-answer')).toBe(overdue)
+})
+
 test('the refusal of a second Kill leaves the card when the node is back', async () => {
   const control_url = `${ORIGIN}/control`
   const nodes = [row('n1'), row('n2'), row('n3', { fresh: false })]

@@ -4,7 +4,8 @@ import { button, setText } from './dom.mjs'
 
 /** @typedef {import('./ask.mjs').AskError} AskError */
 
-export const OVERDUE = 'This node is slow to respond. Still waiting …'
+/** A page cannot tell a frozen node from a busy one. */
+export const OVERDUE = 'This node does not answer in time. Still waiting …'
 
 /**
  * @param {AskError} error

@@ -19,8 +19,14 @@ const NOVELTIES = /** @type {const} */ (['new', 'maybe new', ''])
 export class GroupCount {
   /** Null until all pages are counted. */
   result = /** @type {Counted | null} */ (null)
+  /** True if it has masked the values unasked, because there are too many. */
+  isMaskedByItself = false
   #groups
   #parameters
+  /** Of the grouping that was asked for. */
+  #counted = /** @type {Counted | null} */ (null)
+  /** The count that replaces one with too many values. */
+  #masked = /** @type {GroupCount | null} */ (null)
 
   /**
    * @param {Range & { stepMs?: number }} range
@@ -28,24 +34,36 @@ export class GroupCount {
    */
   constructor({ sinceMs, untilMs, stepMs = untilMs - sinceMs }, { by, of, mask }) {
     this.sinceMs = sinceMs
-    this.grouping = { by, of, mask }
+    this.grouping = { by, of, mask: mask === true }
     this.range = { since: instantText(sinceMs), until: instantText(untilMs) }
     this.#parameters = { step: String(stepMs), by, of, mask: mask ? 'true' : '', after: '' }
     this.#groups = new Groups(Math.ceil((untilMs - sinceMs) / stepMs), of !== '')
+    if (by !== '' && mask === null)
+      this.#masked = new GroupCount({ sinceMs, untilMs, stepMs }, { by, of, mask: true })
     // A range before the year 0 is clamped to nothing.
     if (this.range.since === this.range.until) this.result = this.#groups.toJSON()
   }
 
-  /** @param {Get} get */
+  /**
+   * @param {Get} get
+   * @returns {Promise<Counted>}
+   */
   async count(get) {
-    while (this.result === null) {
+    if (this.result !== null) return this.result
+    while (this.#counted === null) {
       const page = /** @type {import('./search.mjs').Histogram} */ (
         await get('/histogram', { ...this.range, ...this.#parameters })
       )
       this.#groups.merge(page)
-      if (page.next === null) this.result = this.#groups.toJSON()
+      if (page.next === null) this.#counted = this.#groups.toJSON()
       else this.#parameters.after = page.next
     }
+    const masked = this.#counted.other ? await this.#masked?.count(get) : undefined
+    // Addresses or ids alone all have one pattern, which would hide the largest of them.
+    const patterns = masked?.groups.filter(({ value }) => value !== null) ?? []
+    this.isMaskedByItself = patterns.length > 1
+    this.grouping.mask ||= this.isMaskedByItself
+    this.result = masked && this.isMaskedByItself ? masked : this.#counted
     return this.result
   }
 }

@@ -12,7 +12,7 @@
  * @property {string} context the position of the event whose neighbours are shown; empty: none
  * @property {string} pattern FIELD:PATTERN, a further filter
  * @property {string} by the field that splits the chart
- * @property {boolean} mask whether `by` groups by pattern
+ * @property {boolean | null} mask whether `by` groups by pattern; null: if it has too many values
  * @property {string} of the field whose percentiles the chart shows
  * @property {'events' | 'patterns'} tab
  */
@@ -45,7 +45,7 @@ export function readQuery(search) {
     context: /^[1-9]\d{0,14}$/.test(text('context')) ? text('context') : '',
     pattern: text('pattern'),
     by: text('by'),
-    mask: text('by') !== '' && ['true', '1'].includes(text('mask')),
+    mask: text('by') && text('mask') ? ['true', '1'].includes(text('mask')) : null,
     of: text('of'),
     tab: text('tab') === 'patterns' ? 'patterns' : 'events',
   }
@@ -58,7 +58,7 @@ export function addressOf({ q, topic, source, since, until, live, order, context
   const given = withoutEmpty({
     ...{ q, topic, source, since: isDefault ? '' : since, until },
     ...{ live: live ? '1' : '', order: order === 'asc' && !live ? order : '', context },
-    ...{ pattern, by, mask: by && mask ? 'true' : '', of, tab: tab === 'patterns' ? tab : '' },
+    ...{ pattern, by, mask: by && String(mask ?? ''), of, tab: tab === 'patterns' ? tab : '' },
   })
   return `explore${given.size > 0 ? '?' : ''}${String(given).replaceAll('%3A', ':')}`
 }

@@ -131,7 +131,10 @@ export class Search {
     void this.resume()
   }
 
-  /** @param {AbortSignal} signal */
+  /**
+   * `fieldNames` and `matches` need it first.
+   * @param {AbortSignal} signal
+   */
   async untilPinned(signal) {
     while (this.lastPosition === null && this.isRunning)
       await this.#world.sleep(PINNED_CHECK_MS, signal)
@@ -153,7 +156,6 @@ export class Search {
    * @param {AbortSignal} signal
    */
   async *matches(signal) {
-    await this.untilPinned(signal)
     const last = this.#followedTo
     const wanted = {
       ...{ ...this.range, sort: 'time', order: this.query.order },
@@ -352,9 +354,14 @@ export class Search {
     const get = async (route, parameters) => {
       // The groups cover the same positions as the total, also at a node that lags or is ahead.
       const to = await last
-      const bound = route === '/histogram' && { after: parameters.after || String(to + 1) }
-      const all = { q: this.q, ...parameters, ...bound, min_position: String(to) }
-      return (await this.#get(route, all, signal)).body
+      const all = { q: this.q, ...parameters, min_position: String(to) }
+      if (route !== '/histogram' || parameters.after)
+        return (await this.#get(route, all, signal)).body
+      return this.#counts({ ...all, after: String(to + 1) }, signal).catch((error) => {
+        // A node of 0.8 refuses a position that does not exist yet. Then it has nothing to leave out.
+        if (error.code !== 'position_ahead') throw error
+        return this.#counts(all, signal)
+      })
     }
     const wanted = [split, this.query.tab === 'patterns' ? patterns : null]
     const counts = wanted.map((one) => one?.count(get).then(this.#world.changed))

@@ -58,9 +58,9 @@ export const chartedOf = (groups, of) =>
 
 /**
  * Says what the chart and its table leave out or merge.
- * @param {Pick<import('./grouped.mjs').GroupCount, 'grouping' | 'result'>} split
+ * @param {Pick<import('./grouped.mjs').GroupCount, 'grouping' | 'result' | 'isMaskedByItself'>} split
  */
-export function splitText({ grouping: { by, of, mask }, result }) {
+export function splitText({ grouping: { by, of, mask }, result, isMaskedByItself }) {
   if (result === null) return 'Not counted yet.'
   const { groups, other } = result
   const shown = chartedOf(groups, of).length
@@ -70,10 +70,11 @@ export function splitText({ grouping: { by, of, mask }, result }) {
       ? `The chart shows the ${shown} largest, and merges the other ${rest} in grey.`
       : `The chart shows the ${shown} with the highest p95, and leaves out ${rest}.`
   const without = [...groups, other].reduce((sum, one) => sum + (one?.without_number ?? 0), 0)
+  const merged = isMaskedByItself ? 'There are too many values, so those' : 'Values'
   const notes = [
     by && `${other ? 'More than ' : ''}${counted(groups.length, 'group')}.`,
     by && shown < groups.length && choice,
-    mask && 'Values that differ only in numbers or ids are merged.',
+    mask && `${merged} that differ only in numbers or ids are merged.`,
     without > 0 && `There is no number in ${of} for ${counted(without, 'event')}.`,
     cutText(result),
   ]

@@ -114,7 +114,7 @@ function showCharting(row, { name, values }, { by, of }, go) {
   const offer = (text, title, isOn, change) => ({ text, title, isOn, act: () => go(change) })
   const split = offer('Split', `Split by ${name}`, by === field, {
     by: by === field ? '' : field,
-    mask: false,
+    mask: null,
   })
   const rank = offer('p95', `p95 of ${name}`, of === field, { of: of === field ? '' : field })
   const isNumeric = numbers > 0 && 2 * numbers >= values.length

@@ -2,7 +2,7 @@
 
 import { backlogOf } from '../../../../client/contract/api/queue-sources.mjs'
 import { fieldTerm } from '../../../../client/contract/query/query.mjs'
-import { AskError, connection } from '../common/ask.mjs'
+import { AskError, connection, limited } from '../common/ask.mjs'
 import { byId, setAttributes, setText } from '../common/dom.mjs'
 import { address } from '../common/job.mjs'
 import { bannerIn, OVERDUE, troubleText } from '../common/trouble.mjs'
@@ -16,9 +16,7 @@ import { get, getMessages, nullFor } from './requests.mjs'
 /** @typedef {import('./requests.mjs').Listing} Listing */
 
 const REFRESH_MS = 2_000
-/** A slow node is asked less often. */
-const REST_FACTOR = 5
-const REST_MS_MAX = 15_000
+const TICK_MS = 250
 const PAGE_ROWS = 50
 const SOURCE_ROWS = 5
 const PAGE_REQUESTS_MAX = 20
@@ -180,17 +178,14 @@ async function refresh() {
 }
 
 async function keepFresh() {
-  let due = Promise.withResolvers()
+  const refreshIfDue = limited(REFRESH_MS, refresh)
+  let woken = Promise.withResolvers()
   for (const type of ['steered', 'widened', 'visibilitychange'])
-    document.addEventListener(type, () => due.resolve(null))
-  for (; ; due = Promise.withResolvers()) {
-    const startMs = performance.now()
-    if (!document.hidden) await refresh()
-    setTimeout(
-      due.resolve,
-      Math.min(REST_MS_MAX, Math.max(REFRESH_MS, REST_FACTOR * (performance.now() - startMs))),
-    )
-    await due.promise
+    document.addEventListener(type, () => woken.resolve(true))
+  for (let isUrgent = false; ; woken = Promise.withResolvers()) {
+    if (!document.hidden) await (isUrgent ? refresh() : refreshIfDue())
+    setTimeout(woken.resolve, TICK_MS, false)
+    isUrgent = await woken.promise
   }
 }
 

@@ -1,7 +1,7 @@
 // What the forms of the status page say about an event. It has no DOM.
 
 import { whole } from '../common/format.mjs'
-import { troubleText } from '../common/trouble.mjs'
+import { OVERDUE, troubleText } from '../common/trouble.mjs'
 import { addressOfEvent } from '../explorer/query.mjs'
 
 /**
@@ -12,6 +12,7 @@ import { addressOfEvent } from '../explorer/query.mjs'
  * @typedef {object} Attempts those of one request that has no result
  * @property {import('../common/ask.mjs').AskError | null} error the last one
  * @property {boolean} isRunning
+ * @property {boolean} [isOverdue] the node should have responded by now
  * @property {boolean} isInDoubt one of them may have taken effect
  */
 
@@ -43,16 +44,19 @@ export function sentAnswer({ position, forgotten, outcome }, wasInDoubt) {
 }
 
 /** @type {(attempts: Attempts) => Answer} */
-export function unseenAnswer({ error, isRunning }) {
+export function unseenAnswer({ error, isRunning, isOverdue }) {
+  if (error === null && isOverdue) return { tone: 'warn', text: OVERDUE }
   if (error === null) return { tone: 'unknown', text: 'Asking …' }
   return { tone: 'bad', text: troubleText(error, isRunning) }
 }
 
 /** @type {(attempts: Attempts, isLeaderless: boolean) => Answer} */
-export function unsentAnswer({ error, isRunning, isInDoubt }, isLeaderless) {
+export function unsentAnswer({ error, isRunning, isInDoubt, isOverdue }, isLeaderless) {
   if (isRunning && isLeaderless) {
     return { tone: 'warn', text: 'No leader; it may still be stored. Trying again …' }
   }
+  if (error === null && isOverdue)
+    return { tone: 'warn', text: `It may still be stored. ${OVERDUE}` }
   if (error === null) return { tone: 'unknown', text: 'Sending …' }
   if (!isRunning && !isInDoubt) return { tone: 'bad', text: troubleText(error) }
   return { tone: 'warn', text: `It may still be stored. ${troubleText(error, isRunning)}` }

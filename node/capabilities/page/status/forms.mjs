@@ -1,7 +1,7 @@
 // The forms with which people can try the node: publish a test event, ask whether an event is stored,
 // and start a search in the explorer.
 
-import { AskError, ask, patiently, urlOf } from '../common/ask.mjs'
+import { AskError, ask, connection, patiently, urlOf } from '../common/ask.mjs'
 import { byId, element, setAttributes, setText } from '../common/dom.mjs'
 import { addressOf } from '../explorer/query.mjs'
 import { seenAnswer, sentAnswer, unseenAnswer, unsentAnswer } from './answers.mjs'
@@ -42,6 +42,7 @@ class IdForm {
       event.preventDefault()
       void this.#submit(this.id)
     })
+    connection.addEventListener('change', () => this.showAttempts())
   }
 
   get id() {
@@ -51,7 +52,8 @@ class IdForm {
   }
 
   showAttempts() {
-    if (this.#attempts !== null) this.#show(this.#kind.unanswered(this.#attempts))
+    if (this.#attempts === null) return
+    this.#show(this.#kind.unanswered({ ...this.#attempts, isOverdue: connection.overdue > 0 }))
   }
 
   /** @param {Id} id */

@@ -339,6 +339,29 @@ test('a banner is painted over the rows, and a removed group loses its rows and 
   expect(await page.getByRole('button').allTextContents()).toEqual(['Find'])
 })
 
+test('a second stall shows as soon as the first', async () => {
+  const { page, sees } = await show(await nodeWith(['a']), '')
+  await page.clock.install()
+  await page.reload()
+  await sees('default')
+  await page.clock.pauseAt(Date.now() + 1_000)
+  let thaw = Promise.withResolvers<void>()
+  await page.route('**/queue/groups?*', (route) => thaw.promise.then(() => route.fallback()))
+  const banner = () => expect.poll(() => page.locator('#trouble').textContent())
+  const stall = async () => {
+    for (let second = 0; second < 8; second++) await page.clock.runFor(1_000)
+    await banner().toContain('does not answer in time')
+  }
+
+  await stall()
+  const first = thaw
+  thaw = Promise.withResolvers()
+  first.resolve()
+  await banner().toBe('')
+
+  await stall()
+})
+
 test('a search for an id finds the CloudEvents of all sources', async () => {
   const node = await nodeWith(['other'])
   for (const source of ['/shop', '/bank']) {

@@ -8,7 +8,7 @@ import {
   NDJSON,
 } from '../../../../../node/capabilities/page/explorer/download.mjs'
 import { previewOf } from '../../../../../node/capabilities/page/explorer/fields.mjs'
-import { Patterns } from '../../../../../node/capabilities/page/explorer/grouped.mjs'
+import { GroupCount, Patterns } from '../../../../../node/capabilities/page/explorer/grouped.mjs'
 import { soughtBy } from '../../../../../node/capabilities/page/explorer/marks.mjs'
 import {
   chartedOf,
@@ -88,6 +88,33 @@ test('a group without a number is not charted, and comes last in both orders', (
   expect(p95s(chartedOf(groups, 'ms'))).toEqual([40, 5])
   expect(p95s(sorted(groups, { column: 'p95', isAscending: true }))).toEqual([5, 40, null])
 })
+
+test.each([
+  [null, true, ['/users/<*>', '/checkout'], true],
+  [false, true, ['/users/<*>', '/checkout'], false],
+  [null, false, ['/users/<*>', '/checkout'], false],
+  [null, true, ['/users/<*>', null], false],
+])(
+  'with mask %s, too many values %s and the patterns %j, a split masks: %s',
+  async (mask, isCut, patterns, masks) => {
+    const split = new GroupCount({ sinceMs: 0, untilMs: 1_000 }, { by: 'path', of: '', mask })
+
+    const { groups } = await split.count(async (_, asked) => ({
+      counts: [9],
+      groups: (asked.mask ? patterns : ['/users/1']).map((value) => ({ value, counts: [1] })),
+      ...(isCut && !asked.mask && { other: { counts: [8] } }),
+      next: null,
+    }))
+
+    expect(groups.map(({ value }) => value).sort()).toEqual(
+      masks ? patterns.toSorted() : ['/users/1'],
+    )
+    expect([split.grouping.mask, splitText(split).includes('too many values')]).toEqual([
+      masks,
+      masks,
+    ])
+  },
+)
 
 test('a split says what it merges', () => {
   const groups = [...'abcdefghi'].map((value) => ({ value, count: 1, counts: [1] }))

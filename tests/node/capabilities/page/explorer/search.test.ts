@@ -53,6 +53,8 @@ function start(address: string, last: number) {
     history: null as string | null,
     /** How far other nodes are behind the one that counts the total, unless they are asked to wait. */
     lag: 0,
+    /** As a node of 0.8 does, also in a count. */
+    refusesAhead: false,
     eventSize: 100,
     failures: [] as AskError[],
     requests: 0,
@@ -73,6 +75,10 @@ function start(address: string, last: number) {
       const url = new URL(path, 'http://n1.test')
       const applied = url.searchParams.get('by') === 'level' ? log.last : log.last - log.lag
       const known = Math.max(applied, Number(url.searchParams.get('min_position')))
+      if (log.refusesAhead && Number(url.searchParams.get('after')) > known)
+        throw new AskError('Ahead.', new Response(null, { status: 409 }), {
+          code: 'position_ahead',
+        })
       const body = respond(url, known, log.times)
       log.limits.push(Number(url.searchParams.get('limit')))
       log.nowMs += (body.events?.length ?? 0) * log.msPerEvent
@@ -231,6 +237,15 @@ test('groups add up to the total, although another node counts them and lags', a
   expect([search.split?.result?.groups[0]?.count, total(search)]).toEqual([10, 10])
 })
 
+test('an idle node of 0.8 counts the groups too', async () => {
+  const { log, search } = start('?by=host', 20)
+  log.refusesAhead = true
+
+  await search.resume()
+
+  expect([search.error, search.split?.result?.groups[0]?.count]).toEqual([null, 10])
+})
+
 test('groups add up to the total, although the log grows', async () => {
   const { log, search } = start('?by=host', 10)
   log.growth = 10
@@ -304,7 +319,11 @@ test('in live mode, events leave the groups with the range, although none arrive
   expect([search.split?.result?.groups, total(search)]).toEqual([[], 0])
 })
 
-const download = (search: Search) => Array.fromAsync(search.matches(new AbortController().signal))
+async function download(search: Search) {
+  const { signal } = new AbortController()
+  await search.untilPinned(signal)
+  return Array.fromAsync(search.matches(signal))
+}
 
 test('there is no download before the search knows its range', async () => {
   const { search } = start('?until=2026-01-01T00:00:00Z', 20)
@@ -317,7 +336,7 @@ test('a download waits for the first results and for the fields', async () => {
   const { signal } = new AbortController()
 
   void search.resume()
-  const names = search.fieldNames(signal)
+  const names = search.untilPinned(signal).then(() => search.fieldNames(signal))
 
   expect((await download(search)).flat()).toHaveLength(10)
   expect(await names).toEqual(['ms'])
