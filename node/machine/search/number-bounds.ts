@@ -1,9 +1,9 @@
 // Rules out an event for many filters that compare the same field, such as `price:>500`, by one walk of its payload.
 
 import type { EventCursor } from '../formats/command.ts'
-import type { Condition } from './conditions.ts'
 import { FieldFilter } from './field-filter.ts'
 import { scalarText } from './json-bytes.ts'
+import type { Leaf } from './leaves.ts'
 
 /** Each takes a walk. Further ones rule nothing out. */
 const PATHS_MAX = 8
@@ -15,26 +15,29 @@ interface Range {
 
 const ANY: Range = { least: Number.NEGATIVE_INFINITY, greatest: Number.POSITIVE_INFINITY }
 
-/** False only if the event cannot match. */
-export type Bounds = (numbers: EventRanges) => boolean
-
-/** Null if no comparison is needed for a match. */
-export function boundsOf(condition: Condition): Bounds | null {
-  if (condition.type === 'not') return null
-  if (condition.type === 'leaf') {
-    if (condition.leaf.bound === undefined) return null
-    const { path, isLower, limit } = condition.leaf.bound
-    return isLower
-      ? (numbers) => numbers.at(path).greatest >= limit
-      : (numbers) => numbers.at(path).least <= limit
-  }
-  const all = condition.of.map(boundsOf).filter((bounds) => bounds !== null)
-  if (all.length === 0 || (condition.type === 'or' && all.length < condition.of.length)) return null
-  if (all.length === 1) return all[0]!
-  return condition.type === 'or'
-    ? (numbers) => all.some((bounds) => bounds(numbers))
-    : (numbers) => all.every((bounds) => bounds(numbers))
+/** What comparisons demand of a path: a number that is not below `least`, and one not above `greatest`. */
+export interface Span extends Readonly<Range> {
+  readonly path: string
 }
+
+export const spanOf = ({ path, isLower, limit }: NonNullable<Leaf['bound']>): Span => ({
+  path,
+  least: isLower ? limit : ANY.least,
+  greatest: isLower ? ANY.greatest : limit,
+})
+
+/** Of those that have the path of `span`. */
+export function tightest(span: Span, others: readonly Span[]): Span {
+  const all = [span, ...others.filter(({ path }) => path === span.path)]
+  return {
+    path: span.path,
+    least: Math.max(...all.map(({ least }) => least)),
+    greatest: Math.min(...all.map(({ greatest }) => greatest)),
+  }
+}
+
+export const meets = (numbers: Range, span: Span): boolean =>
+  numbers.greatest >= span.least && numbers.least <= span.greatest
 
 /** The range of the numbers at each path of one event. */
 export class EventRanges {

@@ -5,10 +5,10 @@
 // their events in the search lane.
 
 import type { EventCursor } from '../../../machine/formats/command.ts'
-import { type Anchor, Anchors } from '../../../machine/search/anchors.ts'
+import { type Anchor, Anchors, type Sieve } from '../../../machine/search/anchors.ts'
 import { EventFilter } from '../../../machine/search/event-filter.ts'
 import type { Filters } from '../../../machine/search/filters.ts'
-import { type Bounds, EventRanges } from '../../../machine/search/number-bounds.ts'
+import { EventRanges, meets, type Span } from '../../../machine/search/number-bounds.ts'
 import type { Channel } from './channel.ts'
 import { type Route, TopicRouter } from './topic-router.ts'
 
@@ -26,15 +26,15 @@ const FEW_CHANNELS = 4
 /** The channels of one topic or pattern and one format. */
 interface Group<Member> extends Route {
   readonly all: Set<Entry<Member>>
-  /** Under null are those without anchors. */
+  /** Under null are those without anchors and spans. */
   readonly byAnchor: Map<Anchor | null, Set<Entry<Member>>>
+  readonly byPath: Map<string, Map<Span, Entry<Member>>>
 }
 
 interface Entry<Member> {
   readonly channel: Channel<Member>
   readonly filters: Filters
-  readonly anchors: readonly Anchor[] | null
-  readonly bounds: Bounds | null
+  readonly sieve: Sieve
   /** 0 if there was no room for them. */
   readonly terms: number
   filter: EventFilter | null
@@ -55,20 +55,23 @@ export class FilterRouter<Member> {
 
   add(channel: Channel<Member>): void {
     const search = channel.search!
-    const anchors = this.#anchors.add(search)
+    const sieve = this.#anchors.add(search)
     const terms = this.#terms + search.terms > TERMS_MAX ? 0 : search.terms
-    const { filters, bounds } = search
-    const entry: Entry<Member> = { channel, filters, anchors, bounds, terms, filter: null }
+    const { filters } = search
+    const entry: Entry<Member> = { channel, filters, sieve, terms, filter: null }
     const { pattern, format, routeKey } = channel
     const group = this.#groups.getOrInsertComputed(routeKey, () => ({
       pattern,
       format,
       all: new Set(),
       byAnchor: new Map(),
+      byPath: new Map(),
     }))
     if (group.all.size === 0) this.#topics.add(group)
     group.all.add(entry)
-    for (const anchor of anchors ?? [null]) group.byAnchor.getOrInsert(anchor, new Set()).add(entry)
+    for (const anchor of sieve.anchors ?? [null])
+      group.byAnchor.getOrInsert(anchor, new Set()).add(entry)
+    for (const span of sieve.spans) group.byPath.getOrInsert(span.path, new Map()).set(span, entry)
     this.#entries.set(channel, entry)
     this.#terms += terms
   }
@@ -79,11 +82,16 @@ export class FilterRouter<Member> {
     this.#entries.delete(channel)
     this.#workOf.delete(entry)
     this.#terms -= entry.terms
-    this.#anchors.delete(entry.anchors ?? [])
-    for (const anchor of new Set(entry.anchors ?? [null])) {
+    this.#anchors.delete(entry.sieve)
+    for (const anchor of new Set(entry.sieve.anchors ?? [null])) {
       const entries = group.byAnchor.get(anchor)!
       entries.delete(entry)
       if (entries.size === 0) group.byAnchor.delete(anchor)
+    }
+    for (const span of entry.sieve.spans) {
+      const spans = group.byPath.get(span.path)!
+      spans.delete(span)
+      if (spans.size === 0) group.byPath.delete(span.path)
     }
     group.all.delete(entry)
     if (group.all.size > 0) return
@@ -125,15 +133,21 @@ export class FilterRouter<Member> {
   #candidates(event: EventCursor): Set<Entry<Member>> {
     const candidates = new Set<Entry<Member>>()
     const ranges = event.end - event.start > SMALL_EVENT_BYTES_MAX ? null : new EventRanges(event)
-    let anchors: (Anchor | null)[] | undefined
-    for (const { all, byAnchor } of this.#topics.sortedByFormat(event)) {
-      if (all.size <= FEW_CHANNELS) for (const entry of all) candidates.add(entry)
-      else {
-        anchors ??= [null, ...this.#anchors.in(event)]
-        for (const anchor of anchors) {
-          for (const entry of byAnchor.get(anchor) ?? [])
-            if (ranges === null || entry.bounds?.(ranges) !== false) candidates.add(entry)
-        }
+    let found: ReadonlySet<Anchor> | undefined
+    const offer = (entry: Entry<Member>): void => {
+      if (ranges === null || entry.sieve.bounds?.(ranges, found!) !== false) candidates.add(entry)
+    }
+    for (const { all, byAnchor, byPath } of this.#topics.sortedByFormat(event)) {
+      if (all.size <= FEW_CHANNELS) {
+        for (const entry of all) candidates.add(entry)
+        continue
+      }
+      found ??= this.#anchors.in(event)
+      for (const anchor of [null, ...found]) byAnchor.get(anchor)?.forEach(offer)
+      for (const [path, spans] of byPath) {
+        const numbers = ranges?.at(path)
+        for (const span of spans.keys())
+          if (numbers === undefined || meets(numbers, span)) offer(spans.get(span)!)
       }
     }
     return candidates

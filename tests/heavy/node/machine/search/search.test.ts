@@ -12,7 +12,7 @@ import { eventJson } from '../../../../../node/machine/formats/event-json.ts'
 import { Anchors, demandOf } from '../../../../../node/machine/search/anchors.ts'
 import { EventFilter } from '../../../../../node/machine/search/event-filter.ts'
 import { Needle } from '../../../../../node/machine/search/needle.ts'
-import { EventRanges } from '../../../../../node/machine/search/number-bounds.ts'
+import { EventRanges, meets } from '../../../../../node/machine/search/number-bounds.ts'
 import { storedSegments, wrongSegments } from '../../../../node/machine/columns/wrong-segments.ts'
 import { ForgettingNode } from '../../../../node/machine/events/forgetting-node.ts'
 import { TERM } from '../../../../node/machine/events/logs.ts'
@@ -402,20 +402,22 @@ test('a live filter equals a plain scan, and each match is within its bounds and
       const filters = filtersOf(query)
       const [filter, anchors, demand] = [new EventFilter(filters), new Anchors(), demandOf(filters)]
       // Each time, other anchors are the rarest.
-      const choices = Array.from({ length: 24 }, () => anchors.add(demand)).filter(Boolean)
+      const choices = Array.from({ length: 24 }, () => anchors.add(demand))
       const block = await history.node.machine.block(0, Infinity)
       for (const { cursor, position } of block.events()) {
         const name = `${JSON.stringify(query)} ${String(eventJson(cursor, position))}`
         const matches = plainMatch(all[position - 1], query)
         expect(filter.matchesAlone(cursor, position), name).toBe(matches)
-        if (matches) expect(demand.bounds?.(new EventRanges(cursor)), name).not.toBe(false)
-        if (!matches || choices.length === 0) continue
-        const found = anchors.in(cursor)
-        expect(
-          choices.filter((choice) => !choice.some((one) => found.has(one))),
-          name,
-        ).toEqual([])
-        anchored += 1
+        if (!matches) continue
+        const [numbers, found] = [new EventRanges(cursor), anchors.in(cursor)]
+        const missing = choices.filter(
+          (sieve) =>
+            (sieve.anchors?.some((one) => found.has(one)) === false &&
+              !sieve.spans.some((span) => meets(numbers.at(span.path), span))) ||
+            sieve.bounds?.(numbers, found) === false,
+        )
+        expect(missing, name).toEqual([])
+        if (choices[0]!.anchors !== null) anchored += 1
       }
     }
   })

@@ -532,6 +532,8 @@ describe('readers with filters', () => {
     ['a field', (n) => ({ where: ['kind:order', `user:u${n}`] })],
     ['a number', (n) => q(`n:${n} OR n:-${n}`)],
     ['a range', (n) => q(`(n:>${n - 1} n:<=${n}) OR n:<0`)],
+    ['a range with TO', (n) => q(`n:[${n} TO ${n}]`)],
+    ['comparisons without a colon', (n) => q(`kind:order n>${n - 1} n<=${n}`)],
     ['a text', (n) => ({ contains: [`for user-${n}.`] })],
     ['a word', (n) => q(`user-${n}. -refund`)],
     ['a source', (n) => ({ source: `shop-${n}` })],
@@ -555,6 +557,19 @@ describe('readers with filters', () => {
     expect(readers.map(({ positions }) => positions)).toEqual(range(1, 300).map((at) => [at]))
     expect([blocks.mock.calls.length, pages.mock.calls.length]).toEqual([1, 0])
     expect(tests.mock.calls.length).toBeLessThan(20 * users.length)
+  })
+
+  test('with a comparison that is also a text get the events that have either', async () => {
+    const readers = range(500, 509).map((n) => follow(q(`ms>${n}`)))
+    await settled()
+
+    await publishAll([{ ms: 1 }, { ms: 1, text: 'alert MS>503' }, { ms: 502 }, { ms: 600 }])
+    await vi.waitUntil(() => readers.every(({ positions }) => positions.includes(4)))
+
+    expect(readers.map(({ positions }) => positions)).toEqual([
+      ...[[3, 4], [3, 4], [4], [2, 4]],
+      ...Array(6).fill([4]),
+    ])
   })
 
   test('that are too expensive read their own pages, and the others stay live', async () => {
