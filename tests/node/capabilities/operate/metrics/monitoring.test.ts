@@ -58,10 +58,15 @@ const pageOf = (file: string) => readFileSync(path.join(MONITORING, '../..', fil
 const found = (text: string, pattern: RegExp) =>
   [...text.matchAll(pattern)].map((match) => match.slice(1).join(' ')).sort()
 
-test('the reference lists every metric with its type and a meaning', async () => {
-  const listed = found(pageOf('docs/reference/metrics.md'), /^\| `(\w+)` \| (\w+) \|[^|]+\| \S/gm)
+test('every metric has a meaning, and the reference has how its name begins', async () => {
+  const text = await shownText()
+  const names = found(text, /^# TYPE (\S+)/gm)
+  const table = pageOf('docs/reference/metrics.md').split('| subject |')[1]!.split('\n\n')[0]!
+  const prefixes = found(table, /`(\w+)`/g)
 
-  expect(listed).toEqual(found(await shownText(), /^# TYPE (\S+) (\w+)/gm))
+  expect(found(text, /^# HELP (\S+) \S/gm)).toEqual(names)
+  expect(names.filter((name) => !prefixes.some((prefix) => name.startsWith(prefix)))).toEqual([])
+  expect(prefixes.filter((prefix) => !names.some((name) => name.startsWith(prefix)))).toEqual([])
 })
 
 test('the page on troubleshooting has a row for every alert', () => {
