@@ -1,4 +1,4 @@
-// The tables of limits show the values that the code has. Those that no user meets are in raft/README.md.
+// The tables of limits show the values that the code has. Those of snapshots are in raft/README.md.
 
 import { globSync, readFileSync } from 'node:fs'
 import path from 'node:path'
@@ -37,18 +37,12 @@ const FIXED: Readonly<Record<string, string>> = {
   "characters of a group's value or pattern": 'GROUP_VALUE_LENGTH_MAX',
   'characters of `by`, `of`, `pattern`': 'FILTER_LENGTH_MAX',
   'topics of a scrape of `/metrics/search`': 'SCRAPE_TOPICS_MAX',
-  'buckets in the percentile sketches of a scrape, each 2 % wide': 'SCRAPE_BUCKETS_MAX',
   'time for a scrape': 'SCRAPE_MS_MAX',
   'fields that `/fields` lists': 'FIELDS_LISTED_MAX',
   'values of one field in `/fields`': 'FIELD_VALUES_MAX',
   'a name or value that `/fields` lists': 'FIELD_TEXT_BYTES_MAX',
   'events that `/fields` counts': 'SAMPLE_EVENTS_MAX',
-  'what `/fields` reads of one event': 'SAMPLE_EVENT_BYTES_MAX',
-  'different names that `/fields` counts': 'COUNTED_NAMES_MAX',
-  'different values that `/fields` counts': 'COUNTED_VALUES_MAX',
   'a download from the explorer': 'DOWNLOAD_BYTES_MAX',
-  'patterns that the explorer checks singly, if the range before has too many':
-    'PATTERN_CHECKS_MAX',
   'peers that have dialled a node, and nodes that wait to be added': 'LINKS_MAX',
   'connections to `OPS_PORT`': 'OPS_CONNECTIONS_MAX',
   'file descriptors that clients cannot take': 'RESERVED_DESCRIPTORS_MAX',
@@ -58,16 +52,11 @@ const FIXED: Readonly<Record<string, string>> = {
   'retries for a piece, one in each election timeout': 'ASKS_UNANSWERED_MAX',
   'election timeouts for which a leader keeps a snapshot that nobody needs':
     'OFFER_IDLE_TIMEOUTS_MAX',
-  'received events of a snapshot that must be sent again after a crash': 'UNSAVED_BYTES_MAX',
-  'topics whose expired ids a restore leaves out': 'EXPIRED_TOPICS_MAX',
-  'events by which a node may lag when it proposes an erasure or hands out messages':
-    'BASIS_LAG_EVENTS_MAX',
   'events by which packing or the purge may fall behind': 'BACKLOG_EVENTS_MAX',
   'events a second that a node still takes while a backlog of packing or the purge slows batches down':
     'THROTTLED_EVENTS_PER_SECOND_MIN',
   'pages that wait to be read': 'PAGES_WAITING_MAX',
   'long searches at once': 'SEARCHES_MAX',
-  'time for which a read waits at a new node that has not caught up': 'FIRST_CATCH_UP_MS_MAX',
   '`wait`, `wait_ms`, `wait_sec`': 'WAIT_MS_MAX',
   'all events of a log request, each with its resource': 'LOGS_UNFOLDED_BYTES_MAX',
   'scopes, or streams of Loki, with records in a log request': 'LOGS_SCOPES_MAX',
@@ -78,21 +67,13 @@ const FIXED: Readonly<Record<string, string>> = {
   'the start of a line in which its time is looked for': 'TIME_CHARACTERS_MAX',
   'the start of a line in which its level is looked for': 'LEVEL_CHARACTERS_MAX',
   'lines of a record that the shipper joins': 'RECORD_LINES_MAX',
-  'bytes that the shipper reads ahead in a followed file while a lookup of ids hangs':
-    'BACKLOG_BYTES_MAX',
-  'lines that the shipper reads ahead in a followed file while a lookup of ids hangs':
-    'BACKLOG_LINES_MAX',
   'fragments of one line of a container': 'FRAGMENTS_BYTES_MAX',
   'lines of other streams between two lines of a record': 'INTERRUPTION_LINES_MAX',
   "lines of an exception's message, before its first frame": 'MESSAGE_LINES_MAX',
   'bytes of a record that the shipper joins': 'JOINED_BYTES_MAX',
-  "lines of a file's first 64 KiB in which the shipper checks the format of times before it sends any":
-    'PART_LINES_MAX',
   'first lines of a pipe or a followed file that `--time-format` does not match':
     'LIVE_LINES_WITHOUT_TIME_MAX',
   'messages in one response': 'TAKE_MAX',
-  'results for `/queue/legacy_results`, which only workers of 0.8 call': 'LEGACY_RESULTS_MAX',
-  'waiting messages that `GET /queue/groups` checks for an erasure by id': 'BACKLOG_READ_MAX',
   'visibility timeout': 'VISIBILITY_SECONDS_MAX',
   'the wait of `RetryLater`': 'VISIBILITY_SECONDS_MAX',
   '`maxSeconds` or `graceSeconds` of a worker': 'HANDLER_SECONDS_MAX',
@@ -100,18 +81,14 @@ const FIXED: Readonly<Record<string, string>> = {
   'messages of one source in a fair group, in flight or awaiting a retry': 'BEGUN_PER_SOURCE_MAX',
   'waiting messages of all fair and ordered groups. A source with a backlog counts as 50 more':
     'PARKED_MAX',
-  'memory for the waiting messages of all fair and ordered groups, one or two for each source':
-    'READ_AHEAD_BYTES_MAX',
   'messages of one state that `GET /queue/sources` reads, if the group has not loaded them by source':
     'SOURCES_READ_MAX',
   'memory for dead messages with their reasons, in all groups': 'REASONS_BYTES_MAX',
   'memory for dead messages, also without their reasons, in all groups': 'DEAD_BYTES_MAX',
   'memory for the notes of discarded messages, in all groups': 'DISCARDS_BYTES_MAX',
-  'wait of a client library for a `Retry-After` of a proxy': 'PROXY_RETRY_AFTER_MS_MAX',
   '`payload_start` of a listed message': 'PREVIEW_BYTES_MAX',
   'topics of a group that are counted anew for each request': 'TOPICS_COUNTED_AT_ONCE_MAX',
   "age of a group's reused count": 'COUNT_AGE_MS_MAX',
-  'time for which a worker reserves free slots for the poll of one topic or shard': 'CLAIM_MS_MAX',
   'consumer groups': 'GROUPS_MAX',
   '`delay_sec` of an event': 'DELAY_SECONDS_MAX',
   '`count` of a rate': 'RATE_COUNT_MAX',
@@ -124,12 +101,10 @@ const FIXED: Readonly<Record<string, string>> = {
   'topics in which `GET /queue/messages` finds one id': 'EVENTS_OF_ID_MAX',
   'the name of a replay': 'REPLAY_NAME_LENGTH_MAX',
   'replayed positions that are remembered, in all groups': 'REPLAYED_POSITIONS_MAX',
-  'scheduled events that one `GET /queue/groups` reads for a group': 'SCHEDULE_READ_MAX',
   'messages of one group, in flight or awaiting a retry': 'UNFINISHED_PER_GROUP_MAX',
   'messages of all groups, in flight or awaiting a retry': 'QUEUE_BYTES_MAX',
   "time for the endpoint's response": 'PUSH_RESPONSE_MS_MAX',
   "what is read of the endpoint's response": 'PUSH_RESPONSE_BYTES_MAX',
-  "time for the body of the endpoint's response, after the status": 'PUSH_BODY_MS_MAX',
   'time that a pusher holds a message without sending it': 'PUSH_HOLD_MS_MAX',
   '`Retry-After` of a 429 after which a pusher repeats the request once': 'PUSH_PAUSE_SECONDS_MAX',
   'secrets of a pusher': 'PUSH_SECRETS_MAX',
@@ -151,7 +126,6 @@ const FIXED: Readonly<Record<string, string>> = {
   shards: 'SHARDS_MAX',
   'retention rules': 'RETENTION_RULES_MAX',
   'exceptions of a rule': 'RULE_EXCEPTIONS_MAX',
-  'levels of all exceptions in one `PUT /retention`': 'EXCEPTION_LEVELS_MAX',
   'space for retention rules. A removed rule that had exceptions or expired ids keeps its space, because it still says which events are forgotten':
     'RETENTION_BYTES_MAX',
   'clients with rights': 'CLIENTS_MAX',
