@@ -58,6 +58,28 @@ test.each([{ id_header: 'x-id' }, { id: '{hash}' }, { id: '{hash}', split: '.' }
   },
 )
 
+const TOKEN = 'k3+Zq/8w=='
+const escaped = encodeURIComponent
+
+test.each([
+  `auth=Bearer%20${escaped(TOKEN)}`,
+  `copy=${TOKEN}`,
+  `copy=1&copy=${TOKEN}`,
+  TOKEN,
+  `x-${escaped(TOKEN)}=1`,
+  `next=${escaped(`${URL}?off=5%&token=${escaped(TOKEN)}`)}`,
+  `next=${escaped(escaped(escaped(TOKEN)))}`,
+  'old=half%2541',
+  'old=half%41',
+])('the secret in ?%s is not stored', async (query) => {
+  const secrets = [TOKEN, 'half%41']
+  const { post, events } = await inboxOf({ token_header: 't', id: '{hash}', secrets })
+
+  await post('{}', { t: TOKEN }, `?a=k3&${query}`)
+
+  expect((await events()).map(({ payload }) => payload._query)).toEqual([{ a: 'k3' }])
+})
+
 test('an event with an id is a duplicate whatever its query, and no conflict', async () => {
   const { node, post, counted } = await inboxOf({ token_header: 't', id_field: 'id' })
 
