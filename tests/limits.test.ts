@@ -132,7 +132,7 @@ const FIXED: Readonly<Record<string, string>> = {
   hooks: 'HOOKS_MAX',
   'secrets of a hook': 'HOOK_SECRETS_MAX',
   'the signed time of a webhook': 'HOOK_SKEW_SECONDS_MAX',
-  'time to upload a webhook, while webhooks use all the memory that they may have (see "A node")':
+  'time to upload the next 256 KiB of a webhook, while webhooks use all the memory that they may have (see "A node")':
     'HOOK_STALL_MS_MAX',
   'compressed bodies that wait to be unpacked': 'UNPACKING_WAITING_MAX',
   'compressed webhooks of more than 64 KiB that wait to be unpacked': 'HOOK_UNPACKING_MAX',

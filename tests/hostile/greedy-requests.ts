@@ -118,8 +118,8 @@ const large = (client: number, payload: string, topic = 'large') =>
   list(7, (id) => `{"topic":"${topic}","event_id":"${client}-${id}","payload":${payload}}`)
 const TEXT = `{"text":"${'x'.repeat(EVENT_BYTES - 100)}"}`
 
-/** The memory for deliveries holds two such bodies. Another would be refused while it is still being sent. */
-const filling = (request: GreedyRequest): GreedyRequest => ({ ...request, clients: 2 })
+/** The memory for deliveries holds four such bodies. Another would be refused while it is still being sent. */
+const filling = (request: GreedyRequest): GreedyRequest => ({ ...request, clients: 4 })
 const largest = (client: number, part: (place: number) => string) =>
   `{"id":"${client}${part(0).length}","a":[${filled(LARGEST_EVENT_BYTES, part)}]}`
 /** Bodies of webhooks. */

@@ -492,9 +492,31 @@ describe('refusals', () => {
     expect((await reply).body.outcome).toBe('accepted')
   })
 
+  test('six deliveries of 5 MiB that take two seconds to arrive together are stored', async () => {
+    const { node, sign } = await start()
+    const text = JSON.stringify({ text: 'x'.repeat(5 * 1024 * 1024 - 11) })
+    const bytes = Buffer.from(text)
+    const uploads = Array.from({ length: 6 }, (_, id) => {
+      const { readable: body, writable } = new TransformStream()
+      const headers = { ...sign('github', text), 'x-github-delivery': `d-${id}` }
+      const reply = node.request('/hooks/github', { method: 'POST', headers, body, duplex: 'half' })
+      return { reply, writer: writable.getWriter() }
+    })
+
+    for (const { writer } of uploads) void writer.write(bytes.subarray(0, bytes.length / 2))
+    await turnsUntil(() => node.api.memory.bytes === 3 * bytes.length)
+    node.clock.advance(2_000)
+    for (const { writer } of uploads) {
+      void writer.write(bytes.subarray(bytes.length / 2))
+      void writer.close()
+    }
+
+    for (const { reply } of uploads) expect((await reply).body.outcome).toBe('accepted')
+  })
+
   test('unsigned bodies cannot take the memory of /publish', async () => {
     const limits = { eventBytesMax: 300 }
-    const { node, deliver } = await start({ limits, pendingBytesMax: 4_000 })
+    const { node, deliver } = await start({ limits, pendingBytesMax: 2_000 })
     const ends: (() => void)[] = []
     const stalled = Array.from({ length: 8 }, () => {
       const body = new ReadableStream({
