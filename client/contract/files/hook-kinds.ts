@@ -174,7 +174,7 @@ export const KINDS = {
       ...HUB,
       split: [`${WHATSAPP}.messages`, `${WHATSAPP}.statuses`, 'entry.messaging', 'entry.standby'],
       keep_envelope: true,
-      // A customer with a username can lack a phone number.
+      // A customer with a username can lack a phone number. The sender's field comes first.
       envelope_match: {
         'contacts.wa_id': ['from', 'recipient_id'],
         'contacts.user_id': ['from_user_id', 'recipient_user_id'],

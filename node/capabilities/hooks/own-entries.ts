@@ -34,11 +34,15 @@ export function ownEntries(
   }
 
   // WhatsApp can spell a number in two ways. If one entry and one sender are left, they belong together.
+  // Only the first field names a sender: the recipient of a status need not have an entry at all.
+  const hasSender = (event: string) =>
+    match.some(([field, paths]) => keysIn(event, field, paths.slice(0, 1)).length > 0)
   const isLeft = (keys: string[]) => keys.every((key) => owned.get(key)!.size === 0)
   const sendersLeft = new Set(events.map(keysOf).filter(isLeft).map(String))
   const rest = unowned.size === 1 && sendersLeft.size === 1 ? unowned : []
   return (event) => {
     const keys = keysOf(event)
-    return `[${[...(isLeft(keys) ? rest : new Set(keys.flatMap((key) => [...owned.get(key)!])))]}]`
+    if (isLeft(keys)) return `[${hasSender(event) ? [...rest] : ''}]`
+    return `[${[...new Set(keys.flatMap((key) => [...owned.get(key)!]))]}]`
   }
 }

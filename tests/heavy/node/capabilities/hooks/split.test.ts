@@ -138,6 +138,17 @@ test.each([
   ['spelled otherwise', { contacts: [ANA, BEN], messages: from('91', '2') }, [[ANA], [BEN]]],
   ['both spelled otherwise', { contacts: [ANA, BEN], messages: from('91', '92') }, [[], []]],
   ['one for two strangers', { contacts: [ANA], messages: from('91', '92') }, [[], []]],
+  ['not of a status', { contacts: [ANA], statuses: [{ recipient_id: '88' }] }, [[]]],
+  [
+    'left over beside a status',
+    { contacts: [ANA, BEN], messages: from('2'), statuses: [{ recipient_id: '88' }] },
+    [[BEN], []],
+  ],
+  [
+    'of a message or of a status',
+    { contacts: [ANA], messages: from('91'), statuses: [{ recipient_id: '88' }] },
+    [[], []],
+  ],
   ['beside a list that is not split', { contacts: [ANA, BEN], calls: from('1') }, [[ANA, BEN]]],
   [
     'of statuses, and without numbers',
