@@ -1,12 +1,12 @@
 // The table "Retries" of docs/reference/hooks.md: each kind gets a delivery, and then the latest and most
 // different retry that its sender can make.
 
-import { createHmac, createSign, generateKeyPairSync } from 'node:crypto'
+import { createHmac, createSign, generateKeyPairSync, hash } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
 import { HOOK_KINDS } from '../../../../../client/contract/files/hooks-file.ts'
 import { inboxOf, mac, SECRET } from './inbox.ts'
 
-type Request = readonly [body: string, headers: Record<string, string>]
+type Request = readonly [body: string, headers: Record<string, string>, query?: string]
 
 interface Row {
   readonly hook?: object
@@ -110,6 +110,16 @@ const ROWS: Record<string, Row> = {
       },
     ],
   },
+  'twilio, Event Streams': {
+    ...{ hook: { kind: 'twilio', url: 'https://a.test/a' }, lateHours: 4 },
+    response: /<Response\/>$/,
+    request: (_, __, text) => {
+      const body = json([{ specversion: '1.0', id: 'EZ1', data: { text } }])
+      const query = `?bodySHA256=${hash('sha256', body)}`
+      const signature = base64(`https://a.test/a${query}`, SECRET, 'sha1')
+      return [body, { 'x-twilio-signature': signature }, query]
+    },
+  },
   mailgun: {
     ...{ lateHours: 8.1, keepsTime: true },
     request: (timestamp, _, text) => {
@@ -130,7 +140,9 @@ const ROWS: Record<string, Row> = {
   },
 }
 
-describe.each(HOOK_KINDS.filter((kind) => kind !== 'custom'))('%s', (kind) => {
+const SENDERS = new Set([...HOOK_KINDS.filter((kind) => kind !== 'custom'), ...Object.keys(ROWS)])
+
+describe.each([...SENDERS])('%s', (kind) => {
   const { hook, lateHours, keepsTime, response = /"outcome"/, request } = ROWS[kind]!
 
   test('its last retry is a duplicate, and raises no alert', async () => {
