@@ -5,6 +5,7 @@ import json
 import queue
 import threading
 import time
+from collections import Counter
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, field
 from subprocess import PIPE
@@ -186,6 +187,53 @@ def test_a_refused_event_fails_only_its_own_call(flavour):
         assert [a.result().outcome, c.result().outcome] == ["accepted"] * 2
         error = bad.exception()
         assert (error.facts["index"], [each.event_id for each in error.events]) == (0, ["bad"])
+
+
+@pytest.mark.parametrize("refusal", [(422, "invalid_event"), (403, "forbidden")])
+@pytest.mark.parametrize("is_bad", [lambda n: n % 2 == 1, lambda n: n < 1_990])
+def test_many_refused_events_do_not_use_up_the_time_of_the_valid_ones(refusal, is_bad):
+    now = 0
+
+    async def sleep(seconds):
+        nonlocal now
+        end = now + seconds
+        await asyncio.sleep(0)
+        now = max(now, end)
+
+    async def respond(request):
+        events = json.loads(request.content)
+        await sleep(0.2)
+        for index, event in enumerate(events):
+            if is_bad(int(event["event_id"])):
+                return problem(*refusal, index=index)
+        return ok({"results": [each | {"outcome": "accepted", "position": 1} for each in events]})
+
+    async def main():
+        transport = httpx.MockTransport(respond)
+        async with sekali.AsyncSekali(NODES, transport=transport, timeout=4) as client:
+            client._runtime.monotonic, client._runtime.sleep = lambda: now, sleep
+            calls = [client.publish("a", event_id=str(n)) for n in range(2_000)]
+            return await asyncio.gather(*calls, return_exceptions=True)
+
+    ends = [getattr(each, "code", None) or each.outcome for each in asyncio.run(main())]
+
+    found = Counter((is_bad(n), end) for n, end in enumerate(ends))
+    assert found.keys() == {(True, refusal[1]), (False, "accepted")}, found
+
+
+def test_after_a_second_refused_result_each_ack_goes_alone():
+    async def handle(message):
+        return Event("done", event_id=str(message.position))
+
+    with Program("asyncio") as program:
+        begin_work(program, handle, *range(1, 9), on_error=lambda *_: None)
+        sizes = []
+        while sizes.count(1) < 8:
+            if (asked := program.next()).path == "/queue/ack":
+                sizes.append(len(asked.body["positions"]))
+                asked.response.set_result(problem(422, "invalid_event", index=0))
+
+        assert 1 < max(sizes) and sum(sizes) <= 3 * 8
 
 
 @flavours

@@ -22,7 +22,7 @@ class Publisher:
             cluster.runtime.woken_at_once,
         )
         self._calls: set[Share[None]] = set()
-        self._succeeded_at = -math.inf
+        self._moved_at = -math.inf
 
     async def send(
         self, body: bytes, count: int, query: Fields | None, span: Span
@@ -60,17 +60,19 @@ class Publisher:
         if (arrived_at := now()) >= share.deadline:
             raise _timed_out(self._sharing.last_failure, share.in_doubt)
         async with cluster.runtime.own_publish():
-            # The wait behind other publishes counts only while they do not succeed.
-            has_moved = self._succeeded_at > arrived_at
-            left = (self._succeeded_at + self._timeout if has_moved else share.deadline) - now()
-            reply = await cluster.call(
-                "POST /publish",
-                body,
-                query=query,
-                span=replace(span, timeout=left),
-                attempts=Attempts(share.in_doubt),
-            )
-            self._succeeded_at = now()
+            # The wait behind other publishes counts only while no node judges their events.
+            has_moved = self._moved_at > arrived_at
+            left = (self._moved_at + self._timeout if has_moved else share.deadline) - now()
+            span, attempts = replace(span, timeout=left), Attempts(share.in_doubt)
+            try:
+                reply = await cluster.call(
+                    "POST /publish", body, query=query, span=span, attempts=attempts
+                )
+            except SekaliError as error:
+                if not error.retryable and "index" in error.facts:
+                    self._moved_at = now()
+                raise
+            self._moved_at = now()
             return reply
 
 

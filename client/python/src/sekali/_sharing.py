@@ -5,7 +5,8 @@ all senders are busy, the next request fills up.
 
 A call can leave its request, at its deadline or by cancellation. The request goes on for the
 others, and its next attempt is without that call. Nothing of a refused request is stored. So the
-call that is to blame is left to send a request of its own, which gets its own error.
+call that is to blame is left to send a request of its own, which gets its own error. The others
+share once more, and go alone after a second refusal, because a refusal names only one wrong event.
 
 A call joins without the lock, because a signal handler may interrupt it to make another.
 """
@@ -49,6 +50,7 @@ class Share[T]:
     in_doubt = False
     """An attempt may have had an effect."""
     has_ended = False
+    was_spared = False
     deadline = math.inf
     request: SharedRequest[T] | None = None
     on_end: Callable[[Any], None]
@@ -147,7 +149,7 @@ class Sharing[T]:
         self._idle_senders = set(range(SHARED_REQUESTS_MAX))
         self._is_gathering = False
         self._latest: SharedRequest[T] | None = None
-        # When a request has last succeeded that had no room for all who waited.
+        # When a request has last been answered that had no room for all who waited.
         self._backlog_moved_at = -math.inf
 
     @property
@@ -260,6 +262,7 @@ class Sharing[T]:
         return request if shares else None, is_full or count == SHARED_EVENTS_MAX
 
     async def _serve(self, request: SharedRequest[T]) -> bool:
+        """Returns whether a node has judged its events."""
         self._latest = request
         try:
             reply = await self._send(request)
@@ -268,6 +271,7 @@ class Sharing[T]:
             return True
         except SekaliError as error:
             self._spare_innocent(request, error.facts.get("index"))
+            return not error.retryable and "index" in error.facts
         except Exception:
             pass  # Each call meets it again, and raises it to its own caller.
         finally:
@@ -301,7 +305,8 @@ class Sharing[T]:
         innocent = []
         with self._lock:
             for share in request.shares:
-                if not (0 <= index < share.count or share.has_ended):
+                if not (0 <= index < share.count or share.has_ended or share.was_spared):
+                    share.was_spared = True
                     share.leave()
                     innocent.append(share)
                 index -= share.count
