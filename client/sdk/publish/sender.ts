@@ -8,6 +8,7 @@
 // A call can end before its request, at its deadline or by its signal. The request continues for
 // the other calls, and its next try is without that call. If a node refuses an event, only the call with
 // this event fails. Nothing of a refused request is stored, so the other events are sent again without it.
+// A refusal names only one wrong event, so after a second one the requests are small, and grow with each answer.
 
 import { REQUEST_LIMITS } from '../../contract/api/limits.ts'
 import { type PublishResult, publishAnswerSchema } from '../../contract/api/publish.ts'
@@ -21,6 +22,8 @@ import { PendingPublish, type Publish } from './pending-publish.ts'
 
 /** While the nodes work on one request, the next one can be on its way. */
 const REQUESTS_MAX = 2
+/** Each wrong event takes a request, so while refusals keep them small, more are on their way. */
+const AMID_REFUSALS = { callsMax: 16, requestsMax: 16 }
 /** Calls share only small requests, so that none of them waits long for the events of others. */
 const SHARED_EVENTS_MAX = 1_000
 const SHARED_BYTES_MAX = 1024 * 1024
@@ -59,6 +62,10 @@ export class Sender {
   #bytesMax = REQUEST_LIMITS.bodyBytesMax
   /** For several calls together. It shrinks after timeouts, and doubles with each answer in time. */
   #linkBytesMax = Number.POSITIVE_INFINITY
+  /** True from a refusal until no call waits. */
+  #wasRefused = false
+  /** After a further refusal, it is the number of calls before the refused one, which are probably valid. */
+  #callsMax = Number.POSITIVE_INFINITY
 
   constructor(connection: Pick<Connection, 'caller' | 'ports' | 'host'>) {
     this.#connection = connection
@@ -100,18 +107,27 @@ export class Sender {
       this.#isAboutToSend = false
       // In V8, each former table of a Set leads to the next, so a long-lived one keeps ended calls until a full GC.
       if (this.#queue.size <= SHARED_EVENTS_MAX) this.#queue = new Set(this.#queue)
+      if (this.#queue.size === 0) {
+        this.#wasRefused = false
+        this.#callsMax = Number.POSITIVE_INFINITY
+      }
       this.#resendIfDue()
       // No call may overtake what the outbox cannot send, so waiting would not help.
       if (this.isOrdered && this.#haveResendsStopped) {
         for (const publish of this.#queue) publish.gaveUp(null)
       }
       if (this.isOrdered && this.#isResending) return
-      while (this.#onTheirWay < (this.isOrdered ? 1 : REQUESTS_MAX)) {
+      while (this.#onTheirWay < this.#requestsMax) {
         const shares = this.#fit(this.#queue)
         if (shares.length === 0) return
         this.waitFor(this.#request(shares))
       }
     })
+  }
+
+  get #requestsMax(): number {
+    if (this.isOrdered) return 1
+    return this.#callsMax <= AMID_REFUSALS.callsMax ? AMID_REFUSALS.requestsMax : REQUESTS_MAX
   }
 
   #begin(given: Publish): PendingPublish {
@@ -177,7 +193,7 @@ export class Sender {
       const events = publish.given.events.slice(done, done + eventsMax + 1)
       const end = events.findIndex(isBeyond)
       if (end !== -1) return first ? shares : [{ publish, events: events.slice(0, end) }]
-      shares.push({ publish, events })
+      if (shares.push({ publish, events }) >= this.#callsMax) break
       eventsMax = Math.min(eventsMax, SHARED_EVENTS_MAX)
       bytesMax = Math.min(bytesMax, SHARED_BYTES_MAX, this.#linkBytesMax)
     }
@@ -218,6 +234,7 @@ export class Sender {
       for (const publish of publishes) publish.request = null
       this.#tries = null
       if (tries.timeouts === 0) this.#linkBytesMax *= 2
+      this.#callsMax = Math.max(this.#callsMax, 2 * shares.length)
       let place = 0
       for (const share of shares) {
         share.publish.answered(results.slice(place, place + share.events.length))
@@ -234,11 +251,16 @@ export class Sender {
         this.#eventsMax = Math.min(this.#eventsMax, Math.floor(events.length / 2))
       else if (error.code === 'body_too_large')
         this.#bytesMax = Math.min(this.#bytesMax, (bodyBytes([]) + bytes) / 2)
-      else blame(shares, error)
+      else this.#noteRefusal(blame(shares, error))
     }
     // The closures of a request outlive it until a full GC, and would keep all its calls.
     shares = []
     events = []
+  }
+
+  #noteRefusal(callsBefore: number): void {
+    if (this.#wasRefused) this.#callsMax = Math.min(this.#callsMax, Math.max(1, callsBefore))
+    this.#wasRefused = true
   }
 
   /** A request goes on as long as any of its calls waits. */
@@ -267,18 +289,22 @@ function mayShare(first: PendingPublish, later: PendingPublish): boolean {
   return !first.isSuspect && !later.isSuspect && first.given.ifHeld === later.given.ifHeld
 }
 
-/** Gives the error to the call with the wrong event. If it names none, each call is sent alone. */
-function blame(shares: readonly Share[], refusal: SekaliError): void {
+/**
+ * Gives the error to the call with the wrong event, and returns the number of calls before it. If it
+ * names none, each call is sent alone, and the result is Infinity.
+ */
+function blame(shares: readonly Share[], refusal: SekaliError): number {
   let index = refusal.facts.index ?? Number.POSITIVE_INFINITY
-  for (const { publish, events } of shares) {
+  for (const [place, { publish, events }] of shares.entries()) {
     if (index < events.length) {
       publish.refused(refusal, index)
-      return
+      return place
     }
     index -= events.length
   }
   if (shares.length === 1) shares[0]!.publish.refused(refusal, null)
   else for (const { publish } of shares) publish.isSuspect = true
+  return Number.POSITIVE_INFINITY
 }
 
 /** The size of a request with these events, or one byte more. */

@@ -179,6 +179,53 @@ describe('a refusal', () => {
     expect([...world.stored.keys()]).toEqual(['orders o-9', 'orders o-8'])
   })
 
+  /** Publishes 2,000 events, and counts the round trips after which each valid one was stored. */
+  async function amidRefusals(inOrder: boolean, isBad: (number: number) => boolean) {
+    const world = new World()
+    const answers: (() => void)[] = []
+    const storedIn: number[] = []
+    const answerTo = (request: HttpRequest): HttpAnswer => {
+      const sent: { event_id: string }[] = JSON.parse(request.body!).events
+      const index = sent.findIndex(({ event_id }) => isBad(Number(event_id.slice(2))))
+      return index === -1 ? world.store(request) : problem({ code: 'invalid_event', index })
+    }
+    world.script(
+      A,
+      (request) => new Promise((resolve) => answers.push(() => resolve(answerTo(request)))),
+    )
+    const settled = Promise.allSettled(publishAll(world.client({ nodes: A, inOrder }), 2_000))
+    await world.turns()
+    for (let round = 1; answers.length > 0; round += 1) {
+      for (const answer of answers.splice(0)) answer()
+      await world.turns()
+      while (storedIn.length < world.stored.size) storedIn.push(round)
+    }
+    expect((await settled).map(({ status }) => status === 'rejected')).toEqual(
+      events(2_000).map((_, number) => isBad(number)),
+    )
+    return { world, storedIn }
+  }
+
+  test('of every second call does not starve the others', async () => {
+    const { storedIn } = await amidRefusals(false, (number) => number % 2 === 1)
+
+    expect(storedIn[0]).toBe(2)
+    expect(storedIn.at(-1)).toBeLessThan(200)
+  })
+
+  test('of every second call lets the others pass steadily and in order, if asked for', async () => {
+    const { world, storedIn } = await amidRefusals(true, (number) => number % 2 === 1)
+
+    expect(storedIn.filter((round, at) => round > 2 * at + 3)).toEqual([])
+    expect([...world.stored.keys()]).toEqual(storedIn.map((_, at) => `orders o-${2 * at}`))
+  })
+
+  test.each([false, true])('of few calls costs few round trips (inOrder: %s)', async (inOrder) => {
+    const { storedIn } = await amidRefusals(inOrder, (number) => number < 2)
+
+    expect(storedIn.at(-1)).toBeLessThan(15)
+  })
+
   test('that names no event fails only the call to blame: each then goes alone', async () => {
     const world = new World()
     world.script(A, (request) =>
