@@ -58,6 +58,9 @@ class World(OnThreads):
         run(work)
         return Ended()
 
+    def errand(self, work, seconds):
+        run(work)
+
     async def send(self, request):
         self.requests.append(request)
         step = self.script.pop(0) if len(self.script) > 1 else self.script[0]

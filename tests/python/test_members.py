@@ -1,12 +1,18 @@
 """The client learns of nodes that the program has not named."""
 
+import asyncio
+import subprocess
+import sys
+import threading
+from types import SimpleNamespace
+
 import httpx
 import pytest
 import sekali
 from sekali._on_threads import run
 
-from fakes import World, ok, problem
-from support import real_cluster, until
+from fakes import NODES, World, ok, problem
+from support import PATIENCE_SECONDS, PROGRAMS, python, real_cluster, until
 
 
 class Members(World):
@@ -43,6 +49,64 @@ def test_it_asks_for_the_members_after_its_first_call_and_then_once_a_minute():
         asks.append(("n1", "/cluster") in world.write())
 
     assert asks == [True, False, True]
+
+
+def stored(request):
+    members = [{"node_id": name, "url": None} for name in ("n1", "n2")]
+    result = {"topic": "a", "event_id": "1", "outcome": "accepted", "position": 1}
+    return ok({"members": members, "results": [result]}, node="n1", identity="x")
+
+
+def members_known_to(client):
+    return client._router.shards[0].nodes.roster.member_count
+
+
+def test_no_thread_waits_for_the_members():
+    has_returned = threading.Event()
+
+    def respond(request):
+        assert request.url.path == "/publish" or has_returned.wait(PATIENCE_SECONDS)
+        return stored(request)
+
+    with sekali.Sekali(NODES, transport=httpx.MockTransport(respond)) as client:
+        client.publish("a")
+        assert members_known_to(client) is None
+        has_returned.set()
+
+        assert until(lambda: members_known_to(client)) == 2
+
+
+def test_no_task_waits_for_the_members():
+    has_returned = asyncio.Event()
+
+    async def respond(request):
+        if request.url.path == "/cluster":
+            await has_returned.wait()
+        return stored(request)
+
+    async def main():
+        client = sekali.AsyncSekali(NODES, transport=httpx.MockTransport(respond))
+        async with asyncio.timeout(PATIENCE_SECONDS), client:
+            await client.publish("a")
+            has_returned.set()
+            while members_known_to(client) != 2:
+                await asyncio.sleep(0)
+
+    asyncio.run(main())
+
+
+def test_a_fork_catches_no_thread_that_asks_for_the_members():
+    with python(NODES, PROGRAMS / "asking_fork.py", stdout=subprocess.PIPE) as program:
+        assert program.communicate()[0].split() == ["published", "answered", "forked"]
+
+
+def test_the_master_of_uwsgi_leaves_the_asking_to_its_workers(monkeypatch):
+    uwsgi, world = SimpleNamespace(worker_id=lambda: 0, has_threads=True), Members("n1")
+    monkeypatch.setitem(sys.modules, "uwsgi", uwsgi)
+
+    assert ("n1", "/cluster") not in world.write()
+    uwsgi.worker_id = lambda: 1
+    assert ("n1", "/cluster") in world.write()
 
 
 def test_no_call_goes_to_an_address_that_has_not_answered_a_probe():

@@ -233,7 +233,7 @@ class Cluster:
             await self._served(call, node, headers)
             if self.nodes.identity is not None and "sekali-node" in headers:
                 self.nodes.roster.note_id(node, headers["sekali-node"])
-                await self._discovery.after_response(node, request)
+                self._discovery.after_response(node, request)
             history = self.nodes.identity or headers.get("sekali-history", "first")
             return Reply(body, int(headers["sekali-position"]), history, attempts.in_doubt)
         self._add(call, await self._failure_of(call, step, request, failed))

@@ -1,7 +1,7 @@
 """Keeps the roster current while members come and go.
 
 For a minute after a change, responses carry the members. A client that has not asked for longer
-asks after its next response. When all nodes in use fail, it probes the others.
+asks after its next response, in the background. When all nodes in use fail, it probes the others.
 """
 
 import math
@@ -13,7 +13,6 @@ from ._nodes import Failed, Nodes, Request
 from ._runtime import Runtime, Task
 
 MEMBER_NEWS_SECONDS = 60
-# The call that asks waits, because a thread could be caught in a fork that follows the call.
 ASK_MEMBERS_SECONDS_MAX = 1
 # The pause doubles while probes fail, because a lookup that hangs keeps a thread of asyncio's pool.
 FIRST_PROBE_PAUSE_SECONDS = 1
@@ -32,13 +31,17 @@ class Discovery:
     def suspect_change(self) -> None:
         self._asked_at = -math.inf
 
-    async def after_response(self, node: int, served: Request) -> None:
+    def after_response(self, node: int, served: Request) -> None:
         now = self._runtime.monotonic()
-        if now - self._asked_at >= MEMBER_NEWS_SECONDS and not self._runtime.closed:
+        is_due = now - self._asked_at >= MEMBER_NEWS_SECONDS and not self._runtime.closed
+        if is_due and self._runtime.may_run_errands():
             self._asked_at = now
-            seconds = min(ASK_MEMBERS_SECONDS_MAX, served.deadline - now)
-            if seconds > 0 and not await self._ask(node, served.token, seconds, served.address):
-                self._asked_at -= MEMBER_NEWS_SECONDS / 2
+            # The time to connect and the time for the response each have that limit.
+            self._runtime.errand(self._refresh(node, served), 2 * ASK_MEMBERS_SECONDS_MAX)
+
+    async def _refresh(self, node: int, served: Request) -> None:
+        if not await self._ask(node, served.token, ASK_MEMBERS_SECONDS_MAX, served.address):
+            self._asked_at -= MEMBER_NEWS_SECONDS / 2
 
     def after_failure(self, node: int, token: str, on_found: Callable[[int], None]) -> None:
         """No call waits for the probes, so an address that does not work from here costs none."""

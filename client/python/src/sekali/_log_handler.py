@@ -6,7 +6,6 @@ import math
 import multiprocessing.util
 import os
 import socket
-import sys
 import threading
 import time
 import weakref
@@ -20,7 +19,7 @@ from ._log_record import payload_of
 from ._log_shipper import THREAD_NAME, Shipper, warn
 from ._message import current_job
 from ._models import Event
-from ._on_threads import OnThreads, run
+from ._on_threads import OnThreads, may_have_thread, run
 from ._router import WILDCARDS, Router, levels
 from ._settings import ATTEMPT_SECONDS, TIMEOUT_SECONDS, Nodes, Settings, in_range
 from ._span import Span
@@ -129,7 +128,7 @@ class LogHandler(logging.Handler):
         if shipper.exit_seconds is not None:
             return self.flush()
         stalled_at = shipper.stalled_at
-        if _may_have_thread() and shipper.start():
+        if may_have_thread() and shipper.start():
             waits = stalled_at is None and (self._is_blocking or _ends_without_hooks())
         else:
             waits = stalled_at is None or time.monotonic() - stalled_at > THREADLESS_RETRY_SECONDS
@@ -150,14 +149,6 @@ def _is_configuring() -> bool:
     """`dictConfig` flushes under the lock of `logging`, which the sending thread needs, too."""
     is_owned = getattr(getattr(logging, "_lock", None), "_is_owned", None)
     return bool(is_owned and is_owned())
-
-
-def _may_have_thread() -> bool:
-    """A thread in uWSGI's master can deadlock the workers, which may also have threads disabled."""
-    uwsgi = sys.modules.get("uwsgi")
-    if uwsgi is None or not hasattr(uwsgi, "worker_id"):
-        return True
-    return bool(uwsgi.worker_id() and uwsgi.has_threads)
 
 
 def _ends_without_hooks() -> bool:

@@ -5,10 +5,11 @@ import os
 import queue
 import socket
 import ssl
+import sys
 import threading
 import time
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
-from contextlib import closing
+from contextlib import closing, suppress
 from contextvars import Context, copy_context
 from functools import partial, wraps
 from ssl import SSLContext
@@ -20,6 +21,27 @@ from ._django import close_connections, close_stale_connections, keep_caches
 from ._http import Pool
 from ._runtime import Call, Channel, Outcome, Runtime, Task, TimedBody, Work, preferred
 from ._streams import BlockingStream
+
+# The time by which each errand should have ended.
+_errands: dict[_Task, float] = {}
+
+
+def _finish_errands() -> None:
+    """A thread that is caught in a fork may leave the child a lock that nobody releases."""
+    for task, deadline in _errands.copy().items():
+        task.join(deadline - time.monotonic())
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(before=_finish_errands, after_in_child=_errands.clear)
+
+
+def may_have_thread() -> bool:
+    """A thread in uWSGI's master can deadlock the workers, which may also have threads disabled."""
+    uwsgi = sys.modules.get("uwsgi")
+    if uwsgi is None or not hasattr(uwsgi, "worker_id"):
+        return True
+    return bool(uwsgi.worker_id() and uwsgi.has_threads)
 
 
 def run[T](work: Coroutine[Any, Any, T]) -> T:
@@ -128,6 +150,17 @@ class OnThreads(Runtime):
             run(work)
             return Ended()
 
+    def may_run_errands(self) -> bool:
+        return may_have_thread()
+
+    def errand(self, work: Coroutine[Any, Any, None], seconds: float) -> None:
+        for ended in [task for task in _errands.copy() if task.done()]:
+            _errands.pop(ended, None)
+        try:
+            _errands[_Task(work, copy_context())] = time.monotonic() + seconds
+        except RuntimeError:  # No thread starts while the program exits.
+            work.close()
+
     def channel(self) -> Channel[Any]:
         return _Channel()
 
@@ -156,6 +189,10 @@ class _Task:
 
     def done(self) -> bool:
         return not self._thread.is_alive()
+
+    def join(self, seconds: float) -> None:
+        with suppress(RuntimeError):  # The thread itself forks.
+            self._thread.join(seconds)
 
 
 class _Call:

@@ -178,5 +178,12 @@ class Runtime(ABC):
     def beside(self, work: Coroutine[Any, Any, None]) -> Task:
         """Runs a step of a call that may hang, in the caller's context. Closing awaits none."""
 
+    def may_run_errands(self) -> bool:
+        return True
+
+    def errand(self, work: Coroutine[Any, Any, None], seconds: float) -> None:
+        """Runs work that takes at most `seconds`, and for which no call waits."""
+        self.beside(work)
+
     @abstractmethod
     def channel(self) -> Channel[Any]: ...
