@@ -233,7 +233,7 @@ def test_after_a_second_refused_result_each_ack_goes_alone():
                 sizes.append(len(asked.body["positions"]))
                 asked.response.set_result(problem(422, "invalid_event", index=0))
 
-        assert 1 < max(sizes) and sum(sizes) <= 3 * 8
+        assert max(sizes) > 1 and sum(sizes) <= 3 * 8
 
 
 @flavours
@@ -354,6 +354,13 @@ def test_a_fork_neither_sends_nor_loses_what_its_parent_has_queued(client, nodes
     assert own == {who: [f"{who}{n}" for n in range(8)] for who in own}
     stored = client.events(topic, consistency="linearizable")
     assert (program.returncode, len(list(stored))) == (0, 16)
+
+
+def test_greenlets_that_survive_a_fork_leave_their_events_to_the_parent():
+    with python(NODES, PROGRAMS / "gevent_fork.py", stdout=PIPE, stderr=PIPE) as program:
+        printed, errors = program.communicate(timeout=PATIENCE_SECONDS / 2)
+
+    assert printed.splitlines() == ["child 0 outcome_unknown", "parent 8 accepted"], errors
 
 
 def delivery(token, *positions):

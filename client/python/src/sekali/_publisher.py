@@ -1,6 +1,7 @@
 """Chooses the request for each publish of one process to one cluster: its own, or a shared one."""
 
 import math
+import os
 from dataclasses import replace
 
 from ._attempts import Attempts
@@ -13,6 +14,7 @@ from ._span import USUAL, Span
 class Publisher:
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
+        self._pid = os.getpid()
         self._timeout = cluster.settings.timeout
         self._sharing = Sharing(
             cluster.runtime,
@@ -45,6 +47,10 @@ class Publisher:
         finally:
             self._calls.discard(share)
 
+    def _is_inherited(self) -> bool:
+        """Greenlets survive a fork, and only the parent may send their events."""
+        return self._pid != os.getpid()
+
     def _half(self) -> int:
         return min(half_of(len(self._calls), self._cluster.runtime), SHARED_EVENTS_MAX)
 
@@ -57,13 +63,16 @@ class Publisher:
         self, share: Share[None], body: bytes, query: Fields | None, span: Span
     ) -> Reply:
         cluster, now = self._cluster, self._cluster.runtime.monotonic
+        if self._is_inherited():
+            raise OutcomeUnknown("outcome_unknown", "the call belongs to the parent of this fork")
         if (arrived_at := now()) >= share.deadline:
             raise _timed_out(self._sharing.last_failure, share.in_doubt)
         async with cluster.runtime.own_publish():
             # The wait behind other publishes counts only while no node judges their events.
             has_moved = self._moved_at > arrived_at
             left = (self._moved_at + self._timeout if has_moved else share.deadline) - now()
-            span, attempts = replace(span, timeout=left), Attempts(share.in_doubt)
+            span = replace(span, timeout=left, is_cancelled=self._is_inherited)
+            attempts = Attempts(share.in_doubt)
             try:
                 reply = await cluster.call(
                     "POST /publish", body, query=query, span=span, attempts=attempts

@@ -220,6 +220,8 @@ class Sharing[T]:
                 self._start_sender()
                 if await self._serve(request) and is_full:
                     self._backlog_moved_at = self._runtime.monotonic()
+            else:
+                self._dismiss_waiting()  # No sender serves the greenlets that have survived a fork.
         except BaseException:
             self._is_gathering = False
             self._dismiss_waiting()
