@@ -106,6 +106,20 @@ def test_rules_are_tried_set_changed_and_sent_back(client, nodes):
     assert retention.set_rules([]) == []
 
 
+def test_the_ages_of_a_rule_may_be_timedeltas(client):
+    day, retention = timedelta(days=1), client.retention
+
+    [rule] = retention.set_rules(
+        [Rule("right.a", max_age_sec=day, max_id_age_sec=2 * day)], dry_run=True
+    )
+    [changed] = retention.change_rule(
+        "right.a", max_age_sec=day, max_id_age_sec=2 * day, dry_run=True
+    )
+
+    for each in (rule, changed.after):
+        assert (each.max_age_sec, each.max_id_age_sec) == (DAY, 2 * DAY)
+
+
 def test_count_adds_up_shards_and_intervals(client, topic):
     client.publish_many(
         Event(

@@ -6,6 +6,7 @@ call completes it.
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, fields
+from datetime import timedelta
 from typing import Any, Literal, TypedDict, Unpack
 
 from ._cluster import Cluster, Fields
@@ -14,13 +15,13 @@ from ._lookups import EventId, fields_of, in_parts
 from ._read import pages
 from ._router import Router
 from ._steering import in_each, in_part
-from ._wire import plain, without_none
+from ._wire import plain, seconds_of, without_none
 
 
 class RuleChange(TypedDict, total=False):
-    max_age_sec: int | None
+    max_age_sec: int | timedelta | None
     max_bytes: int | None
-    max_id_age_sec: int | None
+    max_id_age_sec: int | timedelta | None
     add_except: Sequence[str]
     remove_except: Sequence[str]
     also_unfinished: bool
@@ -32,9 +33,9 @@ class Rule:
     """A retention rule. The fields from `shard` on are only reported."""
 
     topic: str
-    max_age_sec: int | None = None
+    max_age_sec: int | timedelta | None = None
     max_bytes: int | None = None
-    max_id_age_sec: int | None = None
+    max_id_age_sec: int | timedelta | None = None
     exceptions: Sequence[str] | None = None
     """The `except` of the API. With None, `set_rules` keeps those that the rule has."""
     also_unfinished: bool | None = None
@@ -113,7 +114,7 @@ class AsyncRetention:
         """Sets, changes or removes one rule. A limit that is not named stays; None removes it."""
         if unknown := change.keys() - RuleChange.__annotations__.keys():
             raise TypeError(f"unexpected keyword argument {min(unknown)!r}")
-        query, body = _dry_run(dry_run), {"topic": topic, **change}
+        query, body = _dry_run(dry_run), {"topic": topic, **_in_seconds(change)}
 
         async def send(cluster: Cluster) -> ChangedRule:
             reply = await cluster.call("POST /retention/change", body, query=query)
@@ -186,7 +187,11 @@ def _terms_of(rule: Rule) -> Fields:
         raise TypeError(f"expected a sekali.Rule, not {type(rule).__name__}")
     names = "max_age_sec", "max_bytes", "max_id_age_sec", "also_unfinished"
     terms = without_none(**{name: getattr(rule, name) for name in names})
-    return {"topic": rule.topic} | terms | without_none(**{"except": rule.exceptions})
+    return {"topic": rule.topic} | _in_seconds(terms) | without_none(**{"except": rule.exceptions})
+
+
+def _in_seconds(terms: Mapping[str, Any]) -> Fields:
+    return {name: seconds_of(one) if name.endswith("_sec") else one for name, one in terms.items()}
 
 
 def _rule(shown: Mapping[str, Any], cluster: Cluster) -> Rule:
