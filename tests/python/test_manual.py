@@ -4,6 +4,7 @@ import inspect
 import re
 import subprocess
 
+import httpx
 import pytest
 import sekali
 from sekali._counts import CountOptions
@@ -12,6 +13,7 @@ from sekali._read import EventsOptions
 from sekali._work_options import WorkOptions
 
 from support import ROOT, python, real_cluster, until
+from support import example as example_of_readme
 
 GUIDE = "from-bullmq-or-celery"
 
@@ -76,6 +78,22 @@ def first_line(nodes, code):
 )
 def test_the_first_example_works(nodes, guide, printed):
     assert first_line(nodes, example(guide)) == printed
+
+
+def test_a_tool_that_patches_httpx_sees_the_requests_of_a_transport(nodes, topic, monkeypatch):
+    paths, send, program = [], httpx.HTTPTransport.handle_request, {}
+
+    def trace(transport, request):
+        paths.append(request.url.path)
+        return send(transport, request)
+
+    monkeypatch.setattr(httpx.HTTPTransport, "handle_request", trace)
+    monkeypatch.setenv("SEKALI_NODES", nodes[0])
+    exec(example_of_readme("transport.py"), program)
+
+    with program["client"] as client:
+        assert client.publish(topic).outcome == "accepted"
+    assert "/publish" in paths
 
 
 def test_a_moved_reminder_is_scheduled_only_under_its_new_id(client):
