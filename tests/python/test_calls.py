@@ -468,3 +468,15 @@ def test_a_function_that_fails_once_during_a_rotation_ends_no_follower(caplog):
     run(follower.next_page())
 
     assert "the vault is busy" in caplog.text
+
+
+@pytest.mark.parametrize(
+    ("query", "code"), [({}, "outcome_unknown"), ({"dry_run": 1}, "no_leader")]
+)
+def test_a_lost_response_leaves_the_outcome_unknown_except_in_a_dry_run(query, code):
+    world = World(httpx.ReadError, problem(503, "no_leader"))
+
+    with pytest.raises(sekali.SekaliError) as raised:
+        run(world.cluster.call("PUT /retention", {}, query=query, span=Span(1)))
+
+    assert raised.value.code == code

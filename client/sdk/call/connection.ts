@@ -88,10 +88,7 @@ export const CONNECTION_OPTIONS: Rules<ConnectionOptions> = {
 export type Query = Readonly<Record<string, string | readonly string[] | number | null | undefined>>
 
 export interface RequestOptions
-  extends Pick<
-    Call<unknown>,
-    'final' | 'writes' | 'isFenced' | 'onAbandoned' | 'waitMs' | 'needsLeader'
-  > {
+  extends Pick<Call<unknown>, 'final' | 'isFenced' | 'onAbandoned' | 'waitMs' | 'needsLeader'> {
   readonly query?: PerTry<Query>
   /** The body of the request. An object is sent as JSON, and a text as it is. */
   readonly body?: PerTry<Readonly<Record<string, unknown>>> | string
@@ -103,7 +100,7 @@ export interface RequestOptions
   readonly isCleanUp?: boolean
   /** The id or URL of the only node to ask. */
   readonly node?: string | undefined
-  /** Here you see whether a lost try may have had an effect. With it, `writes` is true by default. */
+  /** Here you see whether a lost try may have had an effect. */
   readonly tries?: Tries
   /** The topic or pattern that the request concerns. If the nodes have only a part, nothing is sent. */
   readonly scope?: string | undefined
@@ -223,7 +220,7 @@ export class Connection {
       path: typeof query === 'function' ? (ms) => pathOf(path, query(ms)) : pathOf(path, query),
       body: typeof body === 'function' ? (ms) => JSON.stringify(body(ms)) : textOf(body),
       node: node === undefined ? undefined : await this.caller.find(node, span),
-      writes: options.writes ?? tries !== undefined,
+      writes: method !== 'GET' && path !== '/seen' && !('dry_run' in query && query.dry_run),
       isFenced: options.isFenced ?? FENCED_WRITES.test(request),
       onAbandoned: options.onAbandoned,
       waitMs: options.waitMs,

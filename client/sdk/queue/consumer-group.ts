@@ -23,7 +23,6 @@ import { timeText } from '../base/filters.ts'
 import { checked, type Rules } from '../base/options.ts'
 import { CALL_OPTIONS, type CallOptions, type Connection } from '../call/connection.ts'
 import type { Span } from '../call/span.ts'
-import { Tries } from '../call/tries.ts'
 import { type GroupNames, type GroupSetup, readGroup, setUpGroup } from '../work/set-up.ts'
 import { type AtHomes, changeInEach, type Home, inEach, inShard, isMissingGroup } from './homes.ts'
 import {
@@ -122,7 +121,6 @@ export class ConsumerGroup {
           connection.ask('DELETE /queue/groups', groupRemovedSchema, {
             query: { topic, group },
             span,
-            tries: new Tries(),
           }),
       )
       return infos

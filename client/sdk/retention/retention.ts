@@ -102,7 +102,7 @@ export class Retention {
     // The id of a CloudEvent has no topic, so the event can be in any shard.
     const hasCloudEvents = what.ids?.some((id) => 'source' in id) ?? false
     const scope = hasCloudEvents ? '**' : what.topic
-    const wanted = { body: what, span, scope, writes: true }
+    const wanted = { body: what, span, scope }
     return this.#connection.ask('POST /forget', forgetAnswerSchema, wanted).catch((error) => {
       throw explained(error)
     })

@@ -129,7 +129,6 @@ export class ShardList {
     const asked = this.all.map(({ connection }, shard) =>
       connection.ask('GET /cluster', rosterSchema, {
         span: spans[shard]!,
-        writes: false,
         ...(shard === 0 && { tries }),
       }),
     )

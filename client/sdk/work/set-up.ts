@@ -5,7 +5,6 @@ import { SekaliError } from '../../errors.ts'
 import { timeText } from '../base/filters.ts'
 import type { Connection } from '../call/connection.ts'
 import type { Span } from '../call/span.ts'
-import { Tries } from '../call/tries.ts'
 import type { WorkOptions } from './work-options.ts'
 
 export interface GroupNames {
@@ -54,7 +53,7 @@ export async function setUpGroup(
       ...(setup.allowOverlap ? { allow_overlap: true } : { exclusive: true }),
       create_group: setup.createsGroup,
     }
-    await connection.ask('PUT /queue/groups', groupSchema, { body, span, tries: new Tries() })
+    await connection.ask('PUT /queue/groups', groupSchema, { body, span })
   }
   if (typeof start !== 'object') return put(start)
   try {

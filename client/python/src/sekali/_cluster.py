@@ -68,7 +68,8 @@ class _Call:
 
     @property
     def writes(self) -> bool:
-        return not self.route.startswith("GET") and self.route != "POST /seen"
+        is_dry = isinstance(self.query, dict) and "dry_run" in self.query
+        return not (self.route.startswith("GET") or self.route == "POST /seen" or is_dry)
 
 
 class Cluster:
