@@ -83,7 +83,10 @@ export function nextStep(attempts: readonly Attempt[], known: Known, terms: Term
   const successor = terms.isPinned ? undefined : successorOf(known)
   if (successor !== undefined) return { type: 'move', identity: successor.identity }
   if (!terms.outlastsRefusals && isRefusalFinal(attempts, known, terms)) {
-    return { type: 'refused', error: last.cause as SekaliError }
+    // The sender judges each call of a publish. Whoever has no deadline repeats its call, and needs the cause.
+    const isOpen =
+      terms.kind !== 'publish' && Number.isFinite(terms.leftMs) && attempts.some(({ open }) => open)
+    return { type: 'refused', error: isOpen ? givenUp(attempts) : (last.cause as SekaliError) }
   }
   if (count(attempts, 'timeout') === terms.timeoutsMax) return late(attempts)
 
