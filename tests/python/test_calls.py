@@ -480,3 +480,13 @@ def test_a_lost_response_leaves_the_outcome_unknown_except_in_a_dry_run(query, c
         run(world.cluster.call("PUT /retention", {}, query=query, span=Span(1)))
 
     assert raised.value.code == code
+
+
+def test_an_abandoned_request_for_a_lock_fences_no_redrive():
+    world = World(OWN, httpx.ReadTimeout, OWN)
+
+    for route in ("POST /queue/redrive", "POST /locks/acquire", "POST /queue/redrive"):
+        write(world, route)
+
+    before, abandoned, repeated, after = params(world, "session")
+    assert (after, repeated) == (before, abandoned[:-1] + "1")

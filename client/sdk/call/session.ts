@@ -6,43 +6,35 @@ import type { Ports } from './ports.ts'
 const ID_BYTES = 12
 
 export class Session {
-  /** The value of the parameter `session`. Null until it is needed. */
-  #text: string | null = null
   readonly #ports: Pick<Ports, 'randomFill'>
-  #id = ''
-  #generation = 0
+  /** The id and the generation. */
+  #name = ''
   #epoch = 0
 
   constructor(ports: Pick<Ports, 'randomFill'>) {
     this.#ports = ports
+    this.#begin(0)
   }
 
+  /** The value of the parameter `session`. */
   get text(): string {
-    if (this.#id === '') {
-      const bytes = new Uint8Array(ID_BYTES)
-      this.#ports.randomFill(bytes)
-      this.#id = btoa(String.fromCharCode(...bytes)).replaceAll(/[+/]/g, '_')
-    }
-    this.#text ??= `${this.#id}.${this.#generation}.${this.#epoch}`
-    return this.#text
+    return `${this.#name}.${this.#epoch}`
   }
 
   /** A request with `sent` may still arrive. */
   abandon(sent: string): void {
-    if (sent !== this.#text) return
-    this.#epoch += 1
-    this.#text = null
+    if (sent === this.text) this.#epoch += 1
   }
 
   /** If the present value is refused, the cluster has forgotten the session, or a copy of this process uses it. */
   noteRefusal(sent: string, generation = 0): void {
-    if (sent === this.#text) this.beginAnew(generation)
+    if (sent === this.text) this.#begin(generation)
   }
 
-  beginAnew(generation = 0): void {
-    this.#id = ''
-    this.#generation = generation
+  #begin(generation: number): void {
+    const bytes = new Uint8Array(ID_BYTES)
+    this.#ports.randomFill(bytes)
+    this.#name = `${btoa(String.fromCharCode(...bytes)).replaceAll(/[+/]/g, '_')}.${generation}`
     this.#epoch = 0
-    this.#text = null
   }
 }

@@ -12,6 +12,9 @@ import { Session } from './session.ts'
 import { Span } from './span.ts'
 import { Token, type TokenSource } from './token.ts'
 
+/** Programs often abort their waits here, and each new epoch would cut off a long redrive. */
+const OWN_SESSIONS = ['/locks/', '/cache/']
+
 interface WireOptions {
   readonly warn: (text: string) => void
   readonly token?: TokenSource | undefined
@@ -29,19 +32,18 @@ export class Wire {
   readonly identity: Identity
   readonly token: Token
   readonly #ports: Ports
-  readonly #session: Session
+  readonly #sessions = new Map<string | undefined, Session>()
   readonly #closing: AbortSignal
 
   constructor(ports: Ports, { token, closing, warn }: WireOptions) {
     this.#ports = ports
-    this.#session = new Session(ports)
     this.#closing = closing
     this.token = new Token(token, ports, warn)
     this.identity = new Identity(hostOf(ports), warn)
   }
 
   moveTo(identity: string | null): void {
-    this.#session.beginAnew()
+    this.#sessions.clear()
     this.identity.moveTo(identity)
   }
 
@@ -55,7 +57,7 @@ export class Wire {
       const { name } = this.identity
       let path = name === null ? request.path : withParameter(request.path, IF_IDENTITY, name)
       if (isFenced) {
-        sent.session = this.#session.text
+        sent.session = this.#sessionOf(request.path).text
         path = withParameter(path, SESSION, sent.session)
       }
       sent.token = this.token.value
@@ -70,19 +72,19 @@ export class Wire {
 
   /** The request may still arrive. It then has no effect after the next fenced one. */
   abandon({ session }: Sent): void {
-    if (session !== undefined) this.#session.abandon(session)
+    if (session !== undefined) for (const one of this.#sessions.values()) one.abandon(session)
   }
 
   /** Abandons all requests so far. */
   fence(): void {
-    this.#session.abandon(this.#session.text)
+    for (const one of this.#sessions.values()) one.abandon(one.text)
   }
 
   /** True if a node of this cluster has refused only the identity or session. The next request has others. */
   wasOutdated({ session }: Sent, { facts }: SekaliError): boolean {
     if (facts.field === IF_IDENTITY) return true
     if (facts.field !== SESSION || session === undefined) return false
-    this.#session.noteRefusal(session, facts.generation)
+    for (const one of this.#sessions.values()) one.noteRefusal(session, facts.generation)
     return true
   }
 
@@ -96,6 +98,13 @@ export class Wire {
       this.send(node, { method: 'GET', path: '/cluster', body: null, signal })
     const answer = await span.within(ms, ask).catch(() => null)
     return answer === null || this.identity.isForeign(answer) ? null : answer
+  }
+
+  #sessionOf(path: string): Session {
+    const family = OWN_SESSIONS.find((prefix) => path.startsWith(prefix))
+    const session = this.#sessions.get(family) ?? new Session(this.#ports)
+    this.#sessions.set(family, session)
+    return session
   }
 }
 

@@ -123,7 +123,7 @@ class Hold:
         return [self._send_release(min(self._ttl, CLEAN_UP_SECONDS))]
 
     async def _send_release(self, seconds: float) -> None:
-        session = self._cluster.nodes.session
+        session = self._cluster.nodes.lock_session
         if self._has_open_polls:
             session.abandon(session.text)
         try:

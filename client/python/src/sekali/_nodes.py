@@ -53,6 +53,8 @@ class Nodes:
         """None before the first response, and while the cluster has none."""
         self.tenure = Tenure()
         self.session = Session()
+        self.lock_session = Session()
+        """Programs often cancel waits for locks, and each new epoch would cut off a redrive."""
         self.sightings: dict[int, Sighting] = {}
         """All calls add to them, so that calls with short timeouts get to a new cluster, too."""
         self.addresses = {
@@ -67,7 +69,10 @@ class Nodes:
         return node
 
     def session_for(self, route: str) -> str | None:
-        return self.session.text if FENCED.fullmatch(route) else None
+        return self._session_of(route).text if FENCED.fullmatch(route) else None
+
+    def _session_of(self, route: str) -> Session:
+        return self.lock_session if route.startswith("POST /locks/") else self.session
 
     async def send(self, node: int, asked: Request) -> tuple[dict[str, Any], Headers]:
         try:
@@ -75,14 +80,15 @@ class Nodes:
         except BaseException as error:
             may_arrive = not isinstance(error, Failed) or isinstance(error.error, OutcomeUnknown)
             if asked.session is not None and may_arrive:
-                self.session.abandon(asked.session)
+                self._session_of(asked.route).abandon(asked.session)
             raise
 
     def was_outdated(self, asked: Request, error: SekaliError) -> bool:
         """Whether only the identity or the session was refused. The next request has others."""
         field = error.facts.get("field")
         if field == "session" and asked.session is not None:
-            self.session.note_refusal(asked.session, error.facts.get("generation", 0))
+            generation = error.facts.get("generation", 0)
+            self._session_of(asked.route).note_refusal(asked.session, generation)
             return True
         return field == "if_identity"
 
@@ -113,6 +119,7 @@ class Nodes:
         self.tenure = Tenure()
         self.roster.forget_cluster()
         self.session.begin_anew()
+        self.lock_session.begin_anew()
         return True
 
     async def _exchange(self, url: str, asked: Request) -> httpx.Response:

@@ -1,6 +1,7 @@
 // The epoch of a client rises exactly when one of its requests may still arrive.
 
 import { expect, test } from 'vitest'
+import type { Sekali } from '../../../../client/index.ts'
 import { A, type Behaviour, json, problem, World } from '../world.ts'
 
 const STORED: Behaviour = () => json(200, { status: 'ok', key: 'k', version: 1, state: 'M' })
@@ -54,4 +55,32 @@ test('a call that its signal has ended is fenced by the next one', async () => {
   await world.drive(cache.set('k', 2))
 
   expect(world.asked.at(-1)!.session).toMatch(/\.0\.1$/)
+})
+
+test.each<[string, string, (client: Sekali, signal: AbortSignal) => Promise<unknown>]>([
+  ['a lock', '/locks/', (client, signal) => client.lock('l', { waitMs: 5_000, signal })],
+  ['the cache', '/cache/', (client, signal) => client.cache().set('k', 1, { signal })],
+])('an aborted call for %s fences its own kind, and no other', async (_, prefix, call) => {
+  const world = new World()
+  world.identities.set(A, 'x')
+  world.script(A, 'hangs')
+  const client = world.client({ nodes: A })
+  const erasing = new AbortController()
+  const forget = () => client.retention.forget({ topic: 't' }, { signal: erasing.signal })
+  const erasures = [forget()]
+  for (const controller of [new AbortController(), new AbortController()]) {
+    const aborted = call(client, controller.signal)
+    await world.turns()
+    controller.abort()
+    await world.failure(aborted)
+  }
+  erasures.push(forget())
+  await world.turns()
+  erasing.abort()
+  await Promise.allSettled(erasures)
+
+  const epochsOf = (start: string) =>
+    world.asked.filter(({ path }) => path.startsWith(start)).map(({ session }) => session!.at(-1))
+  expect(epochsOf('/forget')).toEqual(['0', '0'])
+  expect(epochsOf(prefix).slice(0, 2)).toEqual(['0', '1'])
 })
