@@ -11,7 +11,7 @@ from contextlib import nullcontext
 import httpx
 import pytest
 import sekali
-from sekali._attempts import Attempts
+from sekali._attempts import Attempt, Attempts
 from sekali._cluster import Cluster
 from sekali._lease import Lock, stopwatch
 from sekali._models import STORED_FIELDS
@@ -19,6 +19,7 @@ from sekali._on_threads import OnThreads, run
 from sekali._overlapping import hedged
 from sekali._publish import publish
 from sekali._read import Follower
+from sekali._retry import Known, Terms, next_step
 from sekali._settings import Settings
 from sekali._span import Span
 
@@ -490,3 +491,14 @@ def test_an_abandoned_request_for_a_lock_fences_no_redrive():
 
     before, abandoned, repeated, after = params(world, "session")
     assert (after, repeated) == (before, abandoned[:-1] + "1")
+
+
+def test_behind_one_address_foreign_responses_of_discovered_nodes_use_up_no_quick_attempts():
+    error = sekali.Unavailable("unreachable", "")
+    history = [(0, "lost")] * 20 + [(1, "foreign"), (2, "foreign")] + [(0, "foreign")] * 23
+    attempts = [Attempt(*each, error, "full", 2, None, 0, None) for each in history]
+    terms = Terms(0, 30, 0.5, 3, 0, False, False, False, False)
+
+    step = next_step(attempts, Known([0, 1, 2], [0], 3, {}, None), terms)
+
+    assert (step.node, step.pause) == (0, 0.025)

@@ -184,10 +184,6 @@ export class Caller {
       for (;;) {
         const step = this.#nextStep(call, span, tries)
         const { last } = tries
-        if (step.type === 'move') {
-          this.#moveTo(step.identity)
-          continue
-        }
         if (step.type === 'refused') {
           if (call.node === undefined) this.#wire.token.noteAgreed(last!)
           throw step.error
@@ -215,7 +211,14 @@ export class Caller {
     this.#add(tries, { ...sent, node: tries.node!, outcome, cause, open: false })
   }
 
-  #nextStep(call: Call<unknown>, span: Span, { attempts, last }: Tries): Step {
+  /** Performs a move at once. */
+  #nextStep(
+    call: Call<unknown>,
+    span: Span,
+    tries: Tries,
+    hasMoved = false,
+  ): Exclude<Step, { type: 'move' }> {
+    const { attempts, last } = tries
     const { roster } = this
     const { node, path } = call
     // Almost every call ends with its first attempt, for which one node is enough.
@@ -234,7 +237,7 @@ export class Caller {
     const refusal = last?.outcome === 'refused' ? (last.cause as SekaliError) : null
     const outlasts =
       refusal !== null && this.#ports.outlastsRefusal?.(refusal, call.writes === true)
-    return nextStep(attempts, known, {
+    const step = nextStep(attempts, known, {
       nowMs: this.#ports.monotonicMs(),
       leftMs: span.leftMs(),
       random: last === null ? 0 : this.#ports.random(),
@@ -243,8 +246,12 @@ export class Caller {
       kind: call.streams ? 'stream' : isPublish ? 'publish' : 'other',
       isPinned: node !== undefined,
       outlastsRefusals: span.outlastsRefusals || outlasts === true,
+      hasMoved,
       timeoutsMax: call.timeoutsMax,
     })
+    if (step.type !== 'move') return step
+    this.#moveTo(step.identity)
+    return this.#nextStep(call, span, tries, true)
   }
 
   async #pause(call: Call<unknown>, span: Span, last: Attempt, pauseMs: number): Promise<void> {

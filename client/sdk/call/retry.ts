@@ -56,6 +56,8 @@ export interface Terms {
   /** True if no other node can serve the call. */
   readonly isPinned: boolean
   readonly outlastsRefusals: boolean
+  /** True if the step before was `move`. */
+  readonly hasMoved: boolean
   /** After so many timeouts, the call ends as at its deadline. */
   readonly timeoutsMax: number | undefined
 }
@@ -78,7 +80,7 @@ export type Step =
 
 export function nextStep(attempts: readonly Attempt[], known: Known, terms: Terms): Step {
   const last = attempts.at(-1)
-  if (last === undefined) return ask(attempts, known, terms, known.nodes[0]!, 0)
+  if (last === undefined || terms.hasMoved) return ask(attempts, known, terms, known.nodes[0]!, 0)
   if (last.outcome === 'outdated') return ask(attempts, known, terms, last.node, 0)
   const successor = terms.isPinned ? undefined : successorOf(known)
   if (successor !== undefined) return { type: 'move', identity: successor.identity }
@@ -147,7 +149,9 @@ function backoffOf(attempts: readonly Attempt[], known: Known) {
   let [failures, votes, isQuick] = [0, 0, false]
   for (const { outcome, length, node } of attempts) {
     const isVote = outcome === 'refused' || outcome === 'foreign'
-    votes = outcome === 'outage' ? 0 : votes + Number(isVote)
+    // Only the named address leads to another cluster.
+    const isCounted = isVote && (outcome === 'refused' || node.given || !known.isBalanced)
+    votes = outcome === 'outage' ? 0 : votes + Number(isCounted)
     isQuick = isVote && votes <= BALANCED_SIGHTINGS
     const isShort = outcome === 'timeout' && length === 'short'
     if (!(isQuick || isShort || outcome === 'outdated' || isDetour(node, known))) failures += 1

@@ -124,9 +124,9 @@ class Cluster:
         try:
             while True:
                 step = self._next_step(call)
-                if isinstance(step, Move):
+                while isinstance(step, Move):
                     await self._move_to(step.identity)
-                    continue
+                    step = self._next_step(call, has_moved=True)
                 if call.attempts.failed:
                     await self._after_failure(call, step)
                 if isinstance(step, Stop):
@@ -163,7 +163,7 @@ class Cluster:
             self._current = self.nodes.roster.after(node)
         self.nodes.addresses[node].leave(address)
 
-    def _next_step(self, call: _Call) -> Ask | Move | Stop:
+    def _next_step(self, call: _Call, has_moved: bool = False) -> Ask | Move | Stop:
         roster, failed, now = self.nodes.roster, call.attempts.failed, self.runtime.monotonic()
         known = Known(
             roster.beginning_at(self._current),
@@ -181,6 +181,7 @@ class Cluster:
             call.route == "POST /publish",
             call.span.outlasts_refusals,
             call.attempts.in_doubt,
+            has_moved,
         )
         return next_step(failed, known, terms)
 

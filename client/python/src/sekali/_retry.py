@@ -69,6 +69,8 @@ class Terms:
     is_publish: bool
     outlasts_refusals: bool
     in_doubt: bool
+    has_moved: bool
+    """Whether the step before was a `Move`."""
 
 
 @dataclass(slots=True)
@@ -96,7 +98,7 @@ class Stop:
 
 
 def next_step(attempts: Sequence[Attempt], known: Known, terms: Terms) -> Ask | Move | Stop:
-    if not attempts:
+    if not attempts or terms.has_moved:
         return _ask(attempts, known, terms, known.nodes[0], 0)
     last = attempts[-1]
     if last.outcome == "outdated":
@@ -111,7 +113,7 @@ def next_step(attempts: Sequence[Attempt], known: Known, terms: Terms) -> Ask | 
     latest = latest_by_node(attempts)
     barred = {node: max(0, each.barred_until - terms.now) for node, each in latest.items()}
     order = {node: place for place, node in enumerate(latest)}
-    failures, is_quick = _backoff(attempts)
+    failures, is_quick = _backoff(attempts, known.named if known.is_balanced else None)
     # One call asks every node before it asks one of them again.
     node = min(known.nodes, key=lambda one: (barred.get(one, 0), order.get(one, -1)))
     # A verdict needs many responses of the named address.
@@ -149,7 +151,7 @@ def _ask(
     return Ask(node, pause, min(left, full), wait, length, is_refused)
 
 
-def _backoff(attempts: Sequence[Attempt]) -> tuple[int, bool]:
+def _backoff(attempts: Sequence[Attempt], named: Sequence[int] | None = None) -> tuple[int, bool]:
     """The failures that lengthen the pause, and whether the last attempt needs a quick sequel.
 
     Behind one address, a call needs many chances, which growing pauses would take away again.
@@ -157,7 +159,9 @@ def _backoff(attempts: Sequence[Attempt]) -> tuple[int, bool]:
     failures, votes, is_quick = 0, 0, False
     for each in attempts:
         is_vote = each.outcome in ("refused", "foreign")
-        votes = 0 if each.outcome == "outage" else votes + is_vote
+        # Only the named address leads to another cluster.
+        is_counted = is_vote and (each.outcome == "refused" or named is None or each.node in named)
+        votes = 0 if each.outcome == "outage" else votes + is_counted
         is_quick = is_vote and votes <= BALANCED_SIGHTINGS
         is_short = (each.outcome, each.length) == ("timeout", "short")
         failures += not (is_quick or is_short or each.outcome == "outdated")

@@ -2,10 +2,10 @@
 
 import { describe, expect, test } from 'vitest'
 import { Caller } from '../../../../client/sdk/call/caller.ts'
-import { parseRetryAfter } from '../../../../client/sdk/call/retry.ts'
-import { Roster } from '../../../../client/sdk/call/roster.ts'
+import { nextStep, parseRetryAfter } from '../../../../client/sdk/call/retry.ts'
+import { type KnownNode, Roster } from '../../../../client/sdk/call/roster.ts'
 import { Span } from '../../../../client/sdk/call/span.ts'
-import { Tries } from '../../../../client/sdk/call/tries.ts'
+import { type Attempt, Tries } from '../../../../client/sdk/call/tries.ts'
 import { A, World } from '../world.ts'
 
 test('a call that fails for hours keeps a bounded history, and still knows of its lost attempt', async () => {
@@ -40,4 +40,33 @@ describe('Retry-After', () => {
   ])('%j means %j ms', (header, expected) => {
     expect(parseRetryAfter(header, nowMs)).toBe(expected)
   })
+})
+
+test('behind one address, foreign responses of discovered nodes use up no quick attempts', () => {
+  const roster = new Roster([A], () => 0)
+  roster.learn(['b', 'c'].map((id) => ({ node_id: id, url: `http://${id}` })))
+  const [named, ...discovered] = roster.nodes as [KnownNode, ...KnownNode[]]
+  const sent = {
+    cause: null,
+    open: false,
+    length: 'full',
+    bodyLength: 2,
+    token: undefined,
+  } as const
+  const attempts: Attempt[] = [
+    ...Array(20).fill({ ...sent, node: named, outcome: 'lost' }),
+    ...discovered.map((node) => ({ ...sent, node, outcome: 'foreign' })),
+    ...Array(23).fill({ ...sent, node: named, outcome: 'foreign' }),
+  ]
+  const known = { nodes: roster.nodes, leader: null, memberCount: 3, isBalanced: true }
+  const times = { nowMs: 0, leftMs: 30_000, random: 0.5, tryMs: 3_000, waitMs: 0 }
+  const flags = { isPinned: false, outlastsRefusals: false, hasMoved: false }
+
+  const step = nextStep(
+    attempts,
+    { ...known, sightings: new Map(), token: undefined },
+    { ...times, ...flags, kind: 'other', timeoutsMax: undefined },
+  )
+
+  expect(step).toMatchObject({ node: named, pauseMs: 25 })
 })
