@@ -37,14 +37,25 @@ export function mayBeRounded(parsed: unknown): boolean {
 }
 
 export function stringifyJson(value: unknown): string {
+  // With this patch of the program's, JSON.stringify would not throw, but write a string or round.
+  if ('toJSON' in BigInt.prototype) return JSON.stringify(value, replaceBigInteger)
   try {
     return JSON.stringify(value)
   } catch {
     // If the cause was not a bigint, but for example a cycle, the error comes again.
-    return JSON.stringify(value, (_, part) =>
-      typeof part === 'bigint' ? JSON.rawJSON(String(part)) : part,
-    )
+    return JSON.stringify(value, replaceBigInteger)
   }
+}
+
+/** `converted` is the result of `toJSON`, if the field has one. */
+function replaceBigInteger(
+  this: Record<string, unknown>,
+  key: string,
+  converted: unknown,
+): unknown {
+  const field = this[key]
+  const part = typeof field === 'bigint' ? field : converted
+  return typeof part === 'bigint' ? JSON.rawJSON(String(part)) : part
 }
 
 function isUnsafe(value: unknown): boolean {

@@ -1,6 +1,6 @@
 // Payloads that JavaScript cannot hold: what a program publishes and reads as text keeps every digit and key.
 
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { endOfObject } from '../../../../client/contract/json-text.ts'
 import { encodeEvent } from '../../../../client/sdk/base/encode.ts'
 import type { PublishError } from '../../../../client/sdk/base/outcome.ts'
@@ -101,6 +101,16 @@ describe('by default', () => {
 
     expect(json).toContain('{"id":-9223372036854775808,"none":{}}')
     expect(new PayloadJson().parseEvent(json)).toEqual(event)
+  })
+
+  test('a bigint keeps its digits in a program that has given it a toJSON', () => {
+    Object.defineProperty(BigInt.prototype, 'toJSON', { value: () => 'text', configurable: true })
+    onTestFinished(() => void Reflect.deleteProperty(BigInt.prototype, 'toJSON'))
+    const payload = { id: 2n ** 63n, list: [1n], at: new Date(0) }
+
+    const { json } = encodeEvent({ topic: 't', event_id: '1', payload }, 0, String)
+
+    expect(json).toContain('{"id":9223372036854775808,"list":[1],"at":"1970-01-01T00:00:00.000Z"}')
   })
 
   test('a bigint does not hide a value whose content JSON would drop', () => {
