@@ -33,7 +33,7 @@ import type { KnownNode, Roster } from './roster.ts'
 import { ShardCheck } from './shard-check.ts'
 import type { Span } from './span.ts'
 import type { TokenSource } from './token.ts'
-import { type Attempt, isTimeout, type Retry, reasonOf, Tries, textOf } from './tries.ts'
+import { type Attempt, givenUp, isTimeout, type Retry, reasonOf, Tries, textOf } from './tries.ts'
 import { type Sent, Wire } from './wire.ts'
 
 /** A function is called for each try, with the time that the node may wait. */
@@ -192,7 +192,7 @@ export class Caller {
         if (hasFailed) outages.failed(tries, kindOf(call), startMs, textOf(last))
         if (step.type !== 'ask') throw step.error
         if (hasFailed) await this.#pause(call, span, last, step.pauseMs)
-        if (span.leftMs() <= 0) throw tries.givenUp()
+        if (span.leftMs() <= 0) throw givenUp(tries.attempts)
         const value = await this.#attempt(call, span, tries, step)
         if (value !== null) return value
       }

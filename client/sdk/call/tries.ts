@@ -72,11 +72,6 @@ export class Tries {
     const open = this.attempts.find((one) => one.open)
     this.attempts = this.attempts.filter((one, at) => one === open || at > ATTEMPTS_MAX / 2)
   }
-
-  /** The error if the call ends now. `open`: earlier calls may have had an effect. */
-  givenUp(open = false): SekaliError {
-    return givenUp(this.attempts, open || this.isWriting)
-  }
 }
 
 /** The last attempt at each node, the latest last. */
@@ -89,9 +84,10 @@ export function latestByNode(attempts: readonly Attempt[]): Map<KnownNode, Attem
   return latest
 }
 
-export function givenUp(attempts: readonly Attempt[], isOpen = false): SekaliError {
+export function givenUp(attempts: readonly Attempt[]): SekaliError {
   const last = attempts.at(-1)
-  if (isOpen || attempts.some(({ open }) => open)) return outcomeUnknown(last?.cause)
+  if (attempts.some(({ open }) => open))
+    return outcomeUnknown(last!.cause, 'the call may or may not have taken effect, so repeat it')
   const wasAdmitted = [...latestByNode(attempts).values()].some((one) => one.outcome === 'outage')
   const refused = attempts.findLast((one) => one.outcome === 'refused' && one.token === last!.token)
   return refused && !wasAdmitted ? (refused.cause as SekaliError) : notStored(attempts)
@@ -120,10 +116,12 @@ export function notStored(attempts: readonly Attempt[]): SekaliError {
   return new SekaliError('unreachable', text + earlier, { proxy }, { cause })
 }
 
-export function outcomeUnknown(cause: unknown): SekaliError {
+export function outcomeUnknown(
+  cause: unknown,
+  text = 'the events may or may not be stored',
+): SekaliError {
   const last = cause === undefined ? '' : `; the last try: ${failureText(cause)}`
-  const text = `the events may or may not be stored${last}`
-  return new SekaliError('outcome_unknown', text, {}, { cause })
+  return new SekaliError('outcome_unknown', text + last, {}, { cause })
 }
 
 export const textOf = (attempt: Attempt): string => `${attempt.node.url}: ${reasonOf(attempt)}`

@@ -5,7 +5,7 @@ import type { SekaliError } from '../../errors.ts'
 import type { EncodedEvent } from '../base/encode.ts'
 import type { Published } from '../base/outcome.ts'
 import type { Span } from '../call/span.ts'
-import { notStored, outcomeUnknown, type Tries } from '../call/tries.ts'
+import { givenUp, notStored, outcomeUnknown, type Tries } from '../call/tries.ts'
 
 export interface Failure {
   /** A SekaliError, or the reason of a signal. */
@@ -92,7 +92,11 @@ export class PendingPublish {
   gaveUp(ahead: Tries | null): void {
     // A try that still waits for its connection will be sent for the other calls.
     this.#isOpen ||= this.request?.goesOn() === true && this.#tries!.last === this.#failureBefore
-    this.reject(this.#tries?.givenUp(this.#isOpen) ?? notStored(ahead?.attempts ?? []))
+    const tries = this.#tries
+    if (tries === null) this.reject(notStored(ahead?.attempts ?? []))
+    else if (this.#isOpen || tries.open || tries.isWriting)
+      this.reject(outcomeUnknown(tries.last?.cause))
+    else this.reject(givenUp(tries.attempts))
   }
 
   /** Ends the call with this error, unchanged. */

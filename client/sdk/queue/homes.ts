@@ -29,9 +29,8 @@ export async function inEach<Result>(
   const results = settled.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []))
   for (const [place, one] of settled.entries()) {
     if (one.status === 'fulfilled' || isMissingGroup(one.reason)) continue
-    const error = explained(one.reason)
-    if (results.length === 0) throw error
-    throw noted(error, `in shard ${homes[place]!.shard}; ${ofOthers}`)
+    if (results.length === 0) throw one.reason
+    throw noted(one.reason, `in shard ${homes[place]!.shard}; ${ofOthers}`)
   }
   if (results.length === 0) throw (settled[0] as PromiseRejectedResult).reason
   return results
@@ -61,10 +60,4 @@ export function inPart(cause: unknown, note: string): unknown {
 function withNote(cause: unknown, note: string): unknown {
   if (!(cause instanceof SekaliError)) return cause
   return new SekaliError(cause.code, `${cause.message} (${note})`, cause.facts, { cause })
-}
-
-export function explained(error: unknown): unknown {
-  if (!(error instanceof SekaliError && error.code === 'outcome_unknown')) return error
-  const detail = 'the call may or may not have taken effect; repeat it'
-  return new SekaliError(error.code, detail, error.facts, { cause: error })
 }

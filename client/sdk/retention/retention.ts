@@ -11,7 +11,6 @@ import {
 } from '../../contract/api/retention.ts'
 import { checked, flag, type Rules } from '../base/options.ts'
 import { CALL_OPTIONS, type CallOptions, type Connection, type Query } from '../call/connection.ts'
-import { explained } from '../queue/homes.ts'
 import type {
   ChangedRule,
   ForgetPreview,
@@ -103,9 +102,7 @@ export class Retention {
     const hasCloudEvents = what.ids?.some((id) => 'source' in id) ?? false
     const scope = hasCloudEvents ? '**' : what.topic
     const wanted = { body: what, span, scope }
-    return this.#connection.ask('POST /forget', forgetAnswerSchema, wanted).catch((error) => {
-      throw explained(error)
-    })
+    return this.#connection.ask('POST /forget', forgetAnswerSchema, wanted)
   }
 
   /**

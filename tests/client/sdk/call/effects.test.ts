@@ -16,9 +16,20 @@ test.each<[string, (client: Sekali) => Promise<unknown>]>([
   ['changeRule', ({ retention }) => retention.changeRule(RULE)],
   ['setRules', ({ retention }) => retention.setRules([RULE])],
   ['forget', ({ retention }) => retention.forget({ topic: 'logs' })],
+  ['cache.set', (client) => client.cache().set('k', 1)],
+  ['cache.delete', (client) => client.cache().delete('k')],
   ['lock', (client) => client.lock('l')],
 ])('%s may have had an effect', async (_, call) => {
-  expect(await failureOf(call)).toMatchObject({ code: 'outcome_unknown' })
+  expect(await failureOf(call)).toMatchObject({
+    code: 'outcome_unknown',
+    message: expect.stringContaining('the call may or may not have taken effect'),
+  })
+})
+
+test('only a publish speaks of events', async () => {
+  expect(await failureOf((client) => client.publish({ topic: 't', event_id: '1' }))).toMatchObject({
+    message: expect.stringContaining('the events may or may not be stored'),
+  })
 })
 
 test.each<[string, (client: Sekali) => Promise<unknown>]>([
