@@ -32,9 +32,8 @@ import {
 import type { KnownNode, Roster } from './roster.ts'
 import { ShardCheck } from './shard-check.ts'
 import type { Span } from './span.ts'
-import type { TokenSource } from './token.ts'
 import { type Attempt, givenUp, isTimeout, type Retry, reasonOf, Tries, textOf } from './tries.ts'
-import { type Sent, Wire } from './wire.ts'
+import { type Sent, Wire, type WireOptions } from './wire.ts'
 
 /** A function is called for each try, with the time that the node may wait. */
 export type PerTry<Value> = Value | ((waitMs: number) => Value)
@@ -67,16 +66,11 @@ export interface Call<Value> {
   read(json: unknown, answer: HttpAnswer): Value | null
 }
 
-interface CallerOptions {
+interface CallerOptions extends WireOptions {
   /** The time for the first try. */
   readonly tryMs: number
-  readonly token?: TokenSource | undefined
   readonly onRetry?: ((retry: Retry) => void) | undefined
   readonly shard?: number | undefined
-  /** It gets a predicate, such as "works again". */
-  readonly warn: (text: string) => void
-  /** Ends what the client asks in the background. */
-  readonly closing: AbortSignal
 }
 
 /** An attempt on its way. */

@@ -96,8 +96,6 @@ export interface RequestOptions
   readonly span?: Span
   /** If the result is needed within this time, further tries begin before the first has timed out. */
   readonly urgentMs?: number
-  /** It gives back what the client holds, so it is sent even while the client closes. */
-  readonly isCleanUp?: boolean
   /** The id or URL of the only node to ask. */
   readonly node?: string | undefined
   /** Here you see whether a lost try may have had an effect. */
@@ -191,11 +189,11 @@ export class Connection {
     schema: Schema<Value>,
     options: RequestOptions,
   ): Promise<Value> {
-    if (!options.isCleanUp) this.throwIfClosed()
+    this.throwIfClosed()
     return this.inFlight.run(() => this.#ask(request, schema, options))
   }
 
-  /** Gives something back in the background. Never rejects: what is not given back expires. */
+  /** Gives something back in the background, even while the client closes. Never rejects: what is not given back expires. */
   async cleanUp(
     request: `POST /${string}`,
     body: Readonly<Record<string, unknown>>,
@@ -203,8 +201,8 @@ export class Connection {
     deadlineMs = CLEAN_UP_MS,
   ): Promise<void> {
     const span = new Span(this.ports, deadlineMs, [tenure])
-    const options = { body, span, urgentMs: deadlineMs, isCleanUp: true }
-    await this.ask(request, ANY_OBJECT, options).catch(() => {})
+    const options = { body, span, urgentMs: deadlineMs }
+    await this.inFlight.run(() => this.#ask(request, ANY_OBJECT, options)).catch(() => {})
   }
 
   async #ask<Value>(

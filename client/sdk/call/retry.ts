@@ -70,7 +70,7 @@ export interface Ask {
   readonly timeoutMs: number
   readonly waitMs: number
   /** `cut`: by the deadline. */
-  readonly length: 'short' | 'full' | 'cut'
+  readonly length: Attempt['length']
 }
 
 export type Step =

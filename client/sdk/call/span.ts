@@ -65,29 +65,19 @@ export class Span {
 
   /** Calls `late` at the deadline or `aborted` after a signal. Returns a function to cancel. */
   onEnd(late: () => void, aborted: (reason: unknown) => void): () => void {
-    const leftMs = this.leftMs()
-    const cancel = Number.isFinite(leftMs) ? this.#clock.after(leftMs, late) : null
-    const stop = this.#listen(aborted)
-    return () => {
-      cancel?.()
-      stop()
-    }
+    return this.#watch(this.leftMs(), late, aborted)
   }
 
   /** Rejects with the reason of a signal. */
   async sleep(ms: number): Promise<void> {
     this.throwIfAborted()
-    await new Promise<void>((resolve, reject) => {
-      const cancel = this.#clock.after(ms, () => {
-        stop()
-        resolve()
-      })
-      const stop = this.#listen((reason) => {
-        cancel()
-        stop()
-        reject(reason)
-      })
-    })
+    const { promise, resolve, reject } = Promise.withResolvers<void>()
+    const stop = this.#watch(ms, resolve, reject)
+    try {
+      await promise
+    } finally {
+      stop()
+    }
   }
 
   /**
@@ -101,21 +91,21 @@ export class Span {
     this.throwIfAborted()
     const controller = new AbortController()
     const late = (): void => controller.abort(new DOMException('no answer in time', 'TimeoutError'))
-    const cancel = Number.isFinite(ms) ? this.#clock.after(ms, late) : null
     const giveUp = (reason: unknown): void => controller.abort(reason)
-    const stop = this.#listen(giveUp)
+    const stop = this.#watch(ms, late, giveUp)
     try {
       return await work(controller.signal, giveUp)
     } finally {
-      cancel?.()
       stop()
     }
   }
 
-  #listen(aborted: (reason: unknown) => void): () => void {
+  #watch(ms: number, late: () => void, aborted: (reason: unknown) => void): () => void {
+    const cancel = Number.isFinite(ms) ? this.#clock.after(ms, late) : null
     const stops = this.#signals.map((signal) => onAbort(signal, () => aborted(signal.reason)))
     this.#waits.add(aborted)
     return () => {
+      cancel?.()
       this.#waits.delete(aborted)
       for (const stop of stops) stop()
     }

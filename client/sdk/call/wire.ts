@@ -15,7 +15,8 @@ import { Token, type TokenSource } from './token.ts'
 /** Programs often abort their waits here, and each new epoch would cut off a long redrive. */
 const OWN_SESSIONS = ['/locks/', '/cache/']
 
-interface WireOptions {
+export interface WireOptions {
+  /** It gets a predicate, such as "works again". */
   readonly warn: (text: string) => void
   readonly token?: TokenSource | undefined
   /** Ends what the client asks in the background. */
