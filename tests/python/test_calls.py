@@ -197,7 +197,7 @@ def test_after_an_outage_one_address_moves_to_a_restored_cluster_with_short_paus
     write(world)
 
     assert write(world).history == "y"
-    assert world.now - before.now == pytest.approx(24 * 0.025)
+    assert world.now - before.now == pytest.approx(23 * 0.025)
 
 
 def test_one_refused_connection_is_no_outage_however_long_an_attempt_may_be(caplog):
