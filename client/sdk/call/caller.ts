@@ -32,7 +32,16 @@ import {
 import type { KnownNode, Roster } from './roster.ts'
 import { ShardCheck } from './shard-check.ts'
 import type { Span } from './span.ts'
-import { type Attempt, givenUp, isTimeout, type Retry, reasonOf, Tries, textOf } from './tries.ts'
+import {
+  type Attempt,
+  count,
+  givenUp,
+  isTimeout,
+  type Retry,
+  reasonOf,
+  Tries,
+  textOf,
+} from './tries.ts'
 import { type Sent, Wire, type WireOptions } from './wire.ts'
 
 /** A function is called for each try, with the time that the node may wait. */
@@ -99,11 +108,11 @@ export class Caller {
   readonly discovery: Discovery
   readonly identity: Identity
   readonly outages: Outages
+  readonly wire: Wire
   readonly #ports: Ports
   readonly #options: CallerOptions
   /** Null if each try needs its own. */
   readonly #leaderWatch: LeaderWatch | null
-  readonly #wire: Wire
   #position = 0
   #history: string | null = null
 
@@ -114,7 +123,7 @@ export class Caller {
     this.roster = roster
     this.#ports = ports
     this.#options = options
-    this.#wire = wire
+    this.wire = wire
     this.identity = wire.identity
     this.outages = new Outages(ports, warn, host.shared(ports) !== null)
     this.shardCheck = new ShardCheck(options.shard)
@@ -140,11 +149,6 @@ export class Caller {
 
   saw(position: number): void {
     this.#position = Math.max(this.#position, position)
-  }
-
-  /** No fenced request so far has an effect after the next one. */
-  fence(): void {
-    this.#wire.fence()
   }
 
   /** Finds a node by its id or URL. If the client does not know the id yet, it asks the cluster. */
@@ -179,7 +183,7 @@ export class Caller {
         const step = this.#nextStep(call, span, tries)
         const { last } = tries
         if (step.type === 'refused') {
-          if (call.node === undefined) this.#wire.token.noteAgreed(last!)
+          if (call.node === undefined) this.wire.token.noteAgreed(last!)
           throw step.error
         }
         const hasFailed = last !== null && last.outcome !== 'outdated'
@@ -201,7 +205,7 @@ export class Caller {
   broke(tries: Tries, cause: unknown): void {
     const isOutage = cause instanceof SekaliError && meaningOf(cause) === 'outage'
     const outcome = isOutage ? 'outage' : isTimeout(cause) ? 'timeout' : 'lost'
-    const sent = { length: 'full', bodyLength: 0, token: this.#wire.token.value } as const
+    const sent = { length: 'full', bodyLength: 0, token: this.wire.token.value } as const
     this.#add(tries, { ...sent, node: tries.node!, outcome, cause, open: false })
   }
 
@@ -225,7 +229,7 @@ export class Caller {
       memberCount: roster.memberCount,
       isBalanced: roster.mayBeBalanced && (node?.given ?? true),
       sightings: this.identity.sightings,
-      token: this.#wire.token.value,
+      token: this.wire.token.value,
     }
     const isPublish = typeof path === 'string' && path.startsWith('/publish')
     const refusal = last?.outcome === 'refused' ? (last.cause as SekaliError) : null
@@ -288,9 +292,9 @@ export class Caller {
     try {
       answer = await span.within(timeMs, (signal, giveUp) => {
         const request = { method, path, body, waits, signal, onSend }
-        const sent = this.#wire.send(node, request, call.isFenced, running)
+        const sent = this.wire.send(node, request, call.isFenced, running)
         if (!isWatched) return sent
-        const watch = this.#leaderWatch ?? new LeaderWatch(this.roster, this.#ports, this.#wire)
+        const watch = this.#leaderWatch ?? new LeaderWatch(this.roster, this.#ports, this.wire)
         return watch.during(sent, { node, giveUp })
       })
     } catch (cause) {
@@ -338,12 +342,12 @@ export class Caller {
       const error = new Error(`${status} from what is no node`)
       return { outcome: 'proxy', cause: error, status, barredUntilMs }
     }
-    if (this.#wire.wasOutdated(running, cause)) {
+    if (this.wire.wasOutdated(running, cause)) {
       return { outcome: mayRepeat(tries.attempts) ? 'outdated' : 'outage', cause }
     }
     if (meaningOf(cause) === 'refused') {
-      const isFirst = !tries.attempts.some(({ outcome }) => outcome === 'refused')
-      const refusal = this.#wire.token.noteRefusal(token, cause, isFirst)
+      const isFirst = count(tries.attempts, 'refused') === 0
+      const refusal = this.wire.token.noteRefusal(token, cause, isFirst)
       return { outcome: 'refused', cause, refusal }
     }
     const isFinal = meaningOf(cause) === 'wrong' || cause.code === call.final
@@ -358,7 +362,7 @@ export class Caller {
   }
 
   #failed(running: Running, failure: Failure, mayHaveArrived: boolean): null {
-    const { call, tries, step, bodyLength, token = this.#wire.token.value } = running
+    const { call, tries, step, bodyLength, token = this.wire.token.value } = running
     const open = call.writes === true && mayHaveArrived
     tries.isWriting = false
     this.#add(tries, { ...failure, node: step.node, length: step.length, open, bodyLength, token })
@@ -377,7 +381,7 @@ export class Caller {
   }
 
   #abandon(running: Running): void {
-    this.#wire.abandon(running)
+    this.wire.abandon(running)
     running.call.onAbandoned?.()
   }
 
@@ -399,7 +403,7 @@ export class Caller {
     this.#history = FIRST_HISTORY
     this.roster.forgetCluster()
     this.discovery.suspectChange()
-    this.#wire.moveTo(identity)
+    this.wire.moveTo(identity)
   }
 }
 

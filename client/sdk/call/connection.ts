@@ -124,7 +124,6 @@ const CLEAN_UP_MS = 10_000
 export class Connection {
   readonly ports: Ports
   readonly host: Host
-  readonly roster: Roster
   readonly caller: Caller
   readonly inFlight: ReturnType<Host['inFlight']>
   readonly payloads: PayloadJson
@@ -152,8 +151,8 @@ export class Connection {
     this.ports = ports
     this.warn = warn
     this.payloads = new PayloadJson(options)
-    this.roster = new Roster(listOf(nodes), ports.random, token !== undefined)
-    this.caller = new Caller(this.roster, ports, { tryMs, token, onRetry, shard, warn, closing })
+    const roster = new Roster(listOf(nodes), ports.random, token !== undefined)
+    this.caller = new Caller(roster, ports, { tryMs, token, onRetry, shard, warn, closing })
   }
 
   /** Aborts when the client moves to another cluster, where nothing counts that this one has granted. */
@@ -184,13 +183,12 @@ export class Connection {
    * Sends a request until an answer has the form of `schema`. So the request must be one that can
    * be repeated safely. For example: ask('POST /seen', seenAnswerSchema, { body })
    */
-  async ask<Value>(
+  ask<Value>(
     request: `${HttpRequest['method']} /${string}`,
     schema: Schema<Value>,
     options: RequestOptions,
   ): Promise<Value> {
-    this.throwIfClosed()
-    return this.inFlight.run(() => this.#ask(request, schema, options))
+    return this.run(() => this.#ask(request, schema, options))
   }
 
   /** Gives something back in the background, even while the client closes. Never rejects: what is not given back expires. */

@@ -14,8 +14,6 @@ import { STREAM_MEDIA_TYPE } from '../../contract/api/subscribe.ts'
 import { SekaliError } from '../../errors.ts'
 import type { HttpAnswer } from '../platform/transport.ts'
 
-export type Meaning = 'wrong' | 'refused' | 'outage'
-
 const REFUSALS: ReadonlySet<ErrorCode> = new Set(['unauthenticated', 'forbidden', 'wrong_host'])
 /** They say nothing about the node that sends them, so other calls go on using it. */
 const LIMITS: ReadonlySet<ErrorCode> = new Set(['limit_reached', 'client_limit', 'upgrading'])
@@ -32,7 +30,7 @@ const EVENT_FAULTS: ReadonlySet<ErrorCode> = new Set([
 ])
 
 /** `error` is null if the response is not sekali's. */
-export function meaningOf(error: SekaliError | null): Meaning {
+export function meaningOf(error: SekaliError | null): 'wrong' | 'refused' | 'outage' {
   if (error === null) return 'outage'
   if (REFUSALS.has(error.code)) return 'refused'
   return error.status === 408 || error.status === 429 || error.status >= 500 ? 'outage' : 'wrong'

@@ -4,7 +4,7 @@
 
 import type { SekaliError } from '../../errors.ts'
 import type { KnownNode } from './roster.ts'
-import { type Attempt, givenUp, latestByNode } from './tries.ts'
+import { type Attempt, count, givenUp, latestByNode } from './tries.ts'
 
 /** The longest pause in the first round of failures. It doubles with each further round. */
 const FIRST_PAUSE_MS = 50
@@ -217,10 +217,6 @@ function successorOf({ nodes, sightings, isBalanced }: Known): Sighting | undefi
 /** A discovered address that may not work from here. */
 function isDetour({ given, hasAnswered }: KnownNode, { isBalanced }: Known): boolean {
   return isBalanced && !given && !hasAnswered
-}
-
-function count(attempts: readonly Attempt[], outcome: Attempt['outcome']): number {
-  return attempts.filter((attempt) => attempt.outcome === outcome).length
 }
 
 /** Milliseconds from now. 0 if the header is missing or not valid (RFC 9110, section 10.2.3). */

@@ -62,16 +62,16 @@ export class Tries {
     return this.attempts.at(-1) ?? null
   }
 
-  get timeouts(): number {
-    return this.attempts.filter(({ outcome }) => outcome === 'timeout').length
-  }
-
   add(attempt: Attempt): void {
     this.attempts = [...this.attempts, attempt]
     if (this.attempts.length <= ATTEMPTS_MAX) return
     const open = this.attempts.find((one) => one.open)
     this.attempts = this.attempts.filter((one, at) => one === open || at > ATTEMPTS_MAX / 2)
   }
+}
+
+export function count(attempts: readonly Attempt[], outcome: Attempt['outcome']): number {
+  return attempts.filter((attempt) => attempt.outcome === outcome).length
 }
 
 /** The last attempt at each node, the latest last. */
@@ -88,7 +88,7 @@ export function givenUp(attempts: readonly Attempt[]): SekaliError {
   const last = attempts.at(-1)
   if (attempts.some(({ open }) => open))
     return outcomeUnknown(last!.cause, 'the call may or may not have taken effect, so repeat it')
-  const wasAdmitted = [...latestByNode(attempts).values()].some((one) => one.outcome === 'outage')
+  const wasAdmitted = count([...latestByNode(attempts).values()], 'outage') > 0
   const refused = attempts.findLast((one) => one.outcome === 'refused' && one.token === last!.token)
   return refused && !wasAdmitted ? (refused.cause as SekaliError) : notStored(attempts)
 }

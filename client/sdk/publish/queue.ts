@@ -54,7 +54,7 @@ export class PublishQueue {
     for (const sender of this.#senders) sender.isOrdered = true
     const all = this.#shards?.all ?? [{ connection: this.#connection }]
     this.#turns = this.#connection.host.turns(() => {
-      for (const { connection } of all) connection.caller.fence()
+      for (const { connection } of all) connection.caller.wire.fence()
     })
   }
 

@@ -16,7 +16,7 @@ import { bytesOf, type EncodedEvent } from '../base/encode.ts'
 import type { Call } from '../call/caller.ts'
 import type { Connection } from '../call/connection.ts'
 import { Span } from '../call/span.ts'
-import { Tries } from '../call/tries.ts'
+import { count, Tries } from '../call/tries.ts'
 import { PendingPublish, type Publish } from './pending-publish.ts'
 
 /** While the nodes work on one request, the next one can be on its way. */
@@ -158,14 +158,14 @@ export class Sender {
   /** What fits into one request: all events of several publish calls, or a part of the first. */
   #fit(publishes: Iterable<PendingPublish>): Share[] {
     const shares: Share[] = []
-    let count = 0
+    let taken = 0
     let bytes = bodyBytes([])
     let eventsMax = this.#eventsMax
     let bytesMax = this.#bytesMax
     const isBeyond = (event: EncodedEvent): boolean => {
-      count += 1
+      taken += 1
       bytes += event.bytes + 1
-      return count > 1 && (count > eventsMax || bytes > bytesMax)
+      return taken > 1 && (taken > eventsMax || bytes > bytesMax)
     }
     for (const publish of publishes) {
       if (publish.request !== null) continue
@@ -217,7 +217,7 @@ export class Sender {
       const results = await this.#connection.caller.call(call, span, tries)
       for (const publish of publishes) publish.request = null
       this.#tries = null
-      if (tries.timeouts === 0) this.#linkBytesMax *= 2
+      if (count(tries.attempts, 'timeout') === 0) this.#linkBytesMax *= 2
       let place = 0
       for (const share of shares) {
         share.publish.answered(results.slice(place, place + share.events.length))
@@ -226,7 +226,7 @@ export class Sender {
     } catch (error) {
       for (const publish of publishes) publish.request = null
       if (!(error instanceof SekaliError)) for (const publish of publishes) publish.reject(error)
-      else if (tries.timeouts === call.timeoutsMax)
+      else if (count(tries.attempts, 'timeout') === call.timeoutsMax)
         this.#linkBytesMax = Math.max(SLOW_LINK.sharedBytesMin, bytes / SLOW_LINK.divisor)
       else if (error.retryable) for (const publish of publishes) publish.gaveUp(null)
       else if (events.length === 1) blame(shares, error)

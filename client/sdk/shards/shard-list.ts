@@ -147,7 +147,7 @@ export class ShardList {
       if (answer.status === 'rejected') continue
       const { shard } = answer.value
       if (shard.number !== number || shard.of !== this.all.length) {
-        const { url } = this.all[number]!.connection.roster.nodes[0]!
+        const { url } = this.all[number]!.connection.caller.roster.nodes[0]!
         throw new RangeError(
           `${url}: this is shard ${shard.number} of ${shard.of}, not ${number} of ${this.all.length}. The option shards needs the nodes of every shard, in their order`,
         )
