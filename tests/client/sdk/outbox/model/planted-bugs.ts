@@ -85,7 +85,7 @@ export const PLANTED_BUGS = [
   {
     name: 'a shared request goes on with the events of a call that has ended',
     rule: '"not stored" is true',
-    seed: 651,
+    seed: 18,
     plant: () => patch(PendingPublish.prototype, 'joinsTry', () => true),
   },
 ]
