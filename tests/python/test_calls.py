@@ -11,7 +11,7 @@ from contextlib import nullcontext
 import httpx
 import pytest
 import sekali
-from sekali._attempts import Attempts
+from sekali._attempts import Attempt, Attempts
 from sekali._cluster import Cluster
 from sekali._lease import Lock, stopwatch
 from sekali._models import STORED_FIELDS
@@ -19,6 +19,7 @@ from sekali._on_threads import OnThreads, run
 from sekali._overlapping import hedged
 from sekali._publish import publish
 from sekali._read import Follower
+from sekali._retry import Known, Terms, next_step
 from sekali._settings import Settings
 from sekali._span import Span
 
@@ -196,7 +197,7 @@ def test_after_an_outage_one_address_moves_to_a_restored_cluster_with_short_paus
     write(world)
 
     assert write(world).history == "y"
-    assert world.now - before.now == pytest.approx(24 * 0.025)
+    assert world.now - before.now == pytest.approx(23 * 0.025)
 
 
 def test_one_refused_connection_is_no_outage_however_long_an_attempt_may_be(caplog):
@@ -468,3 +469,36 @@ def test_a_function_that_fails_once_during_a_rotation_ends_no_follower(caplog):
     run(follower.next_page())
 
     assert "the vault is busy" in caplog.text
+
+
+@pytest.mark.parametrize(
+    ("query", "code"), [({}, "outcome_unknown"), ({"dry_run": 1}, "no_leader")]
+)
+def test_a_lost_response_leaves_the_outcome_unknown_except_in_a_dry_run(query, code):
+    world = World(httpx.ReadError, problem(503, "no_leader"))
+
+    with pytest.raises(sekali.SekaliError) as raised:
+        run(world.cluster.call("PUT /retention", {}, query=query, span=Span(1)))
+
+    assert raised.value.code == code
+
+
+def test_an_abandoned_request_for_a_lock_fences_no_redrive():
+    world = World(OWN, httpx.ReadTimeout, OWN)
+
+    for route in ("POST /queue/redrive", "POST /locks/acquire", "POST /queue/redrive"):
+        write(world, route)
+
+    before, abandoned, repeated, after = params(world, "session")
+    assert (after, repeated) == (before, abandoned[:-1] + "1")
+
+
+def test_behind_one_address_foreign_responses_of_discovered_nodes_use_up_no_quick_attempts():
+    error = sekali.Unavailable("unreachable", "")
+    history = [(0, "lost")] * 20 + [(1, "foreign"), (2, "foreign")] + [(0, "foreign")] * 23
+    attempts = [Attempt(*each, error, "full", 2, None, 0, None) for each in history]
+    terms = Terms(0, 30, 0.5, 3, 0, False, False, False, False)
+
+    step = next_step(attempts, Known([0, 1, 2], [0], 3, {}, None), terms)
+
+    assert (step.node, step.pause) == (0, 0.025)

@@ -32,9 +32,17 @@ import {
 import type { KnownNode, Roster } from './roster.ts'
 import { ShardCheck } from './shard-check.ts'
 import type { Span } from './span.ts'
-import type { TokenSource } from './token.ts'
-import { type Attempt, isTimeout, type Retry, reasonOf, Tries, textOf } from './tries.ts'
-import { type Sent, Wire } from './wire.ts'
+import {
+  type Attempt,
+  count,
+  givenUp,
+  isTimeout,
+  type Retry,
+  reasonOf,
+  Tries,
+  textOf,
+} from './tries.ts'
+import { type Sent, Wire, type WireOptions } from './wire.ts'
 
 /** A function is called for each try, with the time that the node may wait. */
 export type PerTry<Value> = Value | ((waitMs: number) => Value)
@@ -67,16 +75,11 @@ export interface Call<Value> {
   read(json: unknown, answer: HttpAnswer): Value | null
 }
 
-interface CallerOptions {
+interface CallerOptions extends WireOptions {
   /** The time for the first try. */
   readonly tryMs: number
-  readonly token?: TokenSource | undefined
   readonly onRetry?: ((retry: Retry) => void) | undefined
   readonly shard?: number | undefined
-  /** It gets a predicate, such as "works again". */
-  readonly warn: (text: string) => void
-  /** Ends what the client asks in the background. */
-  readonly closing: AbortSignal
 }
 
 /** An attempt on its way. */
@@ -105,11 +108,11 @@ export class Caller {
   readonly discovery: Discovery
   readonly identity: Identity
   readonly outages: Outages
+  readonly wire: Wire
   readonly #ports: Ports
   readonly #options: CallerOptions
   /** Null if each try needs its own. */
   readonly #leaderWatch: LeaderWatch | null
-  readonly #wire: Wire
   #position = 0
   #history: string | null = null
 
@@ -120,7 +123,7 @@ export class Caller {
     this.roster = roster
     this.#ports = ports
     this.#options = options
-    this.#wire = wire
+    this.wire = wire
     this.identity = wire.identity
     this.outages = new Outages(ports, warn, host.shared(ports) !== null)
     this.shardCheck = new ShardCheck(options.shard)
@@ -146,11 +149,6 @@ export class Caller {
 
   saw(position: number): void {
     this.#position = Math.max(this.#position, position)
-  }
-
-  /** No fenced request so far has an effect after the next one. */
-  fence(): void {
-    this.#wire.fence()
   }
 
   /** Finds a node by its id or URL. If the client does not know the id yet, it asks the cluster. */
@@ -184,19 +182,15 @@ export class Caller {
       for (;;) {
         const step = this.#nextStep(call, span, tries)
         const { last } = tries
-        if (step.type === 'move') {
-          this.#moveTo(step.identity)
-          continue
-        }
         if (step.type === 'refused') {
-          if (call.node === undefined) this.#wire.token.noteAgreed(last!)
+          if (call.node === undefined) this.wire.token.noteAgreed(last!)
           throw step.error
         }
         const hasFailed = last !== null && last.outcome !== 'outdated'
         if (hasFailed) outages.failed(tries, kindOf(call), startMs, textOf(last))
         if (step.type !== 'ask') throw step.error
         if (hasFailed) await this.#pause(call, span, last, step.pauseMs)
-        if (span.leftMs() <= 0) throw tries.givenUp()
+        if (span.leftMs() <= 0) throw givenUp(tries.attempts)
         const value = await this.#attempt(call, span, tries, step)
         if (value !== null) return value
       }
@@ -211,11 +205,18 @@ export class Caller {
   broke(tries: Tries, cause: unknown): void {
     const isOutage = cause instanceof SekaliError && meaningOf(cause) === 'outage'
     const outcome = isOutage ? 'outage' : isTimeout(cause) ? 'timeout' : 'lost'
-    const sent = { length: 'full', bodyLength: 0, token: this.#wire.token.value } as const
+    const sent = { length: 'full', bodyLength: 0, token: this.wire.token.value } as const
     this.#add(tries, { ...sent, node: tries.node!, outcome, cause, open: false })
   }
 
-  #nextStep(call: Call<unknown>, span: Span, { attempts, last }: Tries): Step {
+  /** Performs a move at once. */
+  #nextStep(
+    call: Call<unknown>,
+    span: Span,
+    tries: Tries,
+    hasMoved = false,
+  ): Exclude<Step, { type: 'move' }> {
+    const { attempts, last } = tries
     const { roster } = this
     const { node, path } = call
     // Almost every call ends with its first attempt, for which one node is enough.
@@ -228,13 +229,13 @@ export class Caller {
       memberCount: roster.memberCount,
       isBalanced: roster.mayBeBalanced && (node?.given ?? true),
       sightings: this.identity.sightings,
-      token: this.#wire.token.value,
+      token: this.wire.token.value,
     }
     const isPublish = typeof path === 'string' && path.startsWith('/publish')
     const refusal = last?.outcome === 'refused' ? (last.cause as SekaliError) : null
     const outlasts =
       refusal !== null && this.#ports.outlastsRefusal?.(refusal, call.writes === true)
-    return nextStep(attempts, known, {
+    const step = nextStep(attempts, known, {
       nowMs: this.#ports.monotonicMs(),
       leftMs: span.leftMs(),
       random: last === null ? 0 : this.#ports.random(),
@@ -243,8 +244,12 @@ export class Caller {
       kind: call.streams ? 'stream' : isPublish ? 'publish' : 'other',
       isPinned: node !== undefined,
       outlastsRefusals: span.outlastsRefusals || outlasts === true,
+      hasMoved,
       timeoutsMax: call.timeoutsMax,
     })
+    if (step.type !== 'move') return step
+    this.#moveTo(step.identity)
+    return this.#nextStep(call, span, tries, true)
   }
 
   async #pause(call: Call<unknown>, span: Span, last: Attempt, pauseMs: number): Promise<void> {
@@ -287,9 +292,9 @@ export class Caller {
     try {
       answer = await span.within(timeMs, (signal, giveUp) => {
         const request = { method, path, body, waits, signal, onSend }
-        const sent = this.#wire.send(node, request, call.isFenced, running)
+        const sent = this.wire.send(node, request, call.isFenced, running)
         if (!isWatched) return sent
-        const watch = this.#leaderWatch ?? new LeaderWatch(this.roster, this.#ports, this.#wire)
+        const watch = this.#leaderWatch ?? new LeaderWatch(this.roster, this.#ports, this.wire)
         return watch.during(sent, { node, giveUp })
       })
     } catch (cause) {
@@ -337,12 +342,12 @@ export class Caller {
       const error = new Error(`${status} from what is no node`)
       return { outcome: 'proxy', cause: error, status, barredUntilMs }
     }
-    if (this.#wire.wasOutdated(running, cause)) {
+    if (this.wire.wasOutdated(running, cause)) {
       return { outcome: mayRepeat(tries.attempts) ? 'outdated' : 'outage', cause }
     }
     if (meaningOf(cause) === 'refused') {
-      const isFirst = !tries.attempts.some(({ outcome }) => outcome === 'refused')
-      const refusal = this.#wire.token.noteRefusal(token, cause, isFirst)
+      const isFirst = count(tries.attempts, 'refused') === 0
+      const refusal = this.wire.token.noteRefusal(token, cause, isFirst)
       return { outcome: 'refused', cause, refusal }
     }
     const isFinal = meaningOf(cause) === 'wrong' || cause.code === call.final
@@ -357,7 +362,7 @@ export class Caller {
   }
 
   #failed(running: Running, failure: Failure, mayHaveArrived: boolean): null {
-    const { call, tries, step, bodyLength, token = this.#wire.token.value } = running
+    const { call, tries, step, bodyLength, token = this.wire.token.value } = running
     const open = call.writes === true && mayHaveArrived
     tries.isWriting = false
     this.#add(tries, { ...failure, node: step.node, length: step.length, open, bodyLength, token })
@@ -376,7 +381,7 @@ export class Caller {
   }
 
   #abandon(running: Running): void {
-    this.#wire.abandon(running)
+    this.wire.abandon(running)
     running.call.onAbandoned?.()
   }
 
@@ -398,7 +403,7 @@ export class Caller {
     this.#history = FIRST_HISTORY
     this.roster.forgetCluster()
     this.discovery.suspectChange()
-    this.#wire.moveTo(identity)
+    this.wire.moveTo(identity)
   }
 }
 

@@ -88,10 +88,7 @@ export const CONNECTION_OPTIONS: Rules<ConnectionOptions> = {
 export type Query = Readonly<Record<string, string | readonly string[] | number | null | undefined>>
 
 export interface RequestOptions
-  extends Pick<
-    Call<unknown>,
-    'final' | 'writes' | 'isFenced' | 'onAbandoned' | 'waitMs' | 'needsLeader'
-  > {
+  extends Pick<Call<unknown>, 'final' | 'isFenced' | 'onAbandoned' | 'waitMs' | 'needsLeader'> {
   readonly query?: PerTry<Query>
   /** The body of the request. An object is sent as JSON, and a text as it is. */
   readonly body?: PerTry<Readonly<Record<string, unknown>>> | string
@@ -99,11 +96,9 @@ export interface RequestOptions
   readonly span?: Span
   /** If the result is needed within this time, further tries begin before the first has timed out. */
   readonly urgentMs?: number
-  /** It gives back what the client holds, so it is sent even while the client closes. */
-  readonly isCleanUp?: boolean
   /** The id or URL of the only node to ask. */
   readonly node?: string | undefined
-  /** Here you see whether a lost try may have had an effect. With it, `writes` is true by default. */
+  /** Here you see whether a lost try may have had an effect. */
   readonly tries?: Tries
   /** The topic or pattern that the request concerns. If the nodes have only a part, nothing is sent. */
   readonly scope?: string | undefined
@@ -129,7 +124,6 @@ const CLEAN_UP_MS = 10_000
 export class Connection {
   readonly ports: Ports
   readonly host: Host
-  readonly roster: Roster
   readonly caller: Caller
   readonly inFlight: ReturnType<Host['inFlight']>
   readonly payloads: PayloadJson
@@ -157,8 +151,8 @@ export class Connection {
     this.ports = ports
     this.warn = warn
     this.payloads = new PayloadJson(options)
-    this.roster = new Roster(listOf(nodes), ports.random, token !== undefined)
-    this.caller = new Caller(this.roster, ports, { tryMs, token, onRetry, shard, warn, closing })
+    const roster = new Roster(listOf(nodes), ports.random, token !== undefined)
+    this.caller = new Caller(roster, ports, { tryMs, token, onRetry, shard, warn, closing })
   }
 
   /** Aborts when the client moves to another cluster, where nothing counts that this one has granted. */
@@ -189,16 +183,15 @@ export class Connection {
    * Sends a request until an answer has the form of `schema`. So the request must be one that can
    * be repeated safely. For example: ask('POST /seen', seenAnswerSchema, { body })
    */
-  async ask<Value>(
+  ask<Value>(
     request: `${HttpRequest['method']} /${string}`,
     schema: Schema<Value>,
     options: RequestOptions,
   ): Promise<Value> {
-    if (!options.isCleanUp) this.throwIfClosed()
-    return this.inFlight.run(() => this.#ask(request, schema, options))
+    return this.run(() => this.#ask(request, schema, options))
   }
 
-  /** Gives something back in the background. Never rejects: what is not given back expires. */
+  /** Gives something back in the background, even while the client closes. Never rejects: what is not given back expires. */
   async cleanUp(
     request: `POST /${string}`,
     body: Readonly<Record<string, unknown>>,
@@ -206,8 +199,8 @@ export class Connection {
     deadlineMs = CLEAN_UP_MS,
   ): Promise<void> {
     const span = new Span(this.ports, deadlineMs, [tenure])
-    const options = { body, span, urgentMs: deadlineMs, isCleanUp: true }
-    await this.ask(request, ANY_OBJECT, options).catch(() => {})
+    const options = { body, span, urgentMs: deadlineMs }
+    await this.inFlight.run(() => this.#ask(request, ANY_OBJECT, options)).catch(() => {})
   }
 
   async #ask<Value>(
@@ -223,7 +216,7 @@ export class Connection {
       path: typeof query === 'function' ? (ms) => pathOf(path, query(ms)) : pathOf(path, query),
       body: typeof body === 'function' ? (ms) => JSON.stringify(body(ms)) : textOf(body),
       node: node === undefined ? undefined : await this.caller.find(node, span),
-      writes: options.writes ?? tries !== undefined,
+      writes: method !== 'GET' && path !== '/seen' && !('dry_run' in query && query.dry_run),
       isFenced: options.isFenced ?? FENCED_WRITES.test(request),
       onAbandoned: options.onAbandoned,
       waitMs: options.waitMs,

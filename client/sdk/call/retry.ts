@@ -4,7 +4,7 @@
 
 import type { SekaliError } from '../../errors.ts'
 import type { KnownNode } from './roster.ts'
-import { type Attempt, givenUp, latestByNode } from './tries.ts'
+import { type Attempt, count, givenUp, latestByNode } from './tries.ts'
 
 /** The longest pause in the first round of failures. It doubles with each further round. */
 const FIRST_PAUSE_MS = 50
@@ -56,6 +56,8 @@ export interface Terms {
   /** True if no other node can serve the call. */
   readonly isPinned: boolean
   readonly outlastsRefusals: boolean
+  /** True if the step before was `move`. */
+  readonly hasMoved: boolean
   /** After so many timeouts, the call ends as at its deadline. */
   readonly timeoutsMax: number | undefined
 }
@@ -68,7 +70,7 @@ export interface Ask {
   readonly timeoutMs: number
   readonly waitMs: number
   /** `cut`: by the deadline. */
-  readonly length: 'short' | 'full' | 'cut'
+  readonly length: Attempt['length']
 }
 
 export type Step =
@@ -78,12 +80,15 @@ export type Step =
 
 export function nextStep(attempts: readonly Attempt[], known: Known, terms: Terms): Step {
   const last = attempts.at(-1)
-  if (last === undefined) return ask(attempts, known, terms, known.nodes[0]!, 0)
+  if (last === undefined || terms.hasMoved) return ask(attempts, known, terms, known.nodes[0]!, 0)
   if (last.outcome === 'outdated') return ask(attempts, known, terms, last.node, 0)
   const successor = terms.isPinned ? undefined : successorOf(known)
   if (successor !== undefined) return { type: 'move', identity: successor.identity }
   if (!terms.outlastsRefusals && isRefusalFinal(attempts, known, terms)) {
-    return { type: 'refused', error: last.cause as SekaliError }
+    // The sender judges each call of a publish. Whoever has no deadline repeats its call, and needs the cause.
+    const isOpen =
+      terms.kind !== 'publish' && Number.isFinite(terms.leftMs) && attempts.some(({ open }) => open)
+    return { type: 'refused', error: isOpen ? givenUp(attempts) : (last.cause as SekaliError) }
   }
   if (count(attempts, 'timeout') === terms.timeoutsMax) return late(attempts)
 
@@ -144,7 +149,9 @@ function backoffOf(attempts: readonly Attempt[], known: Known) {
   let [failures, votes, isQuick] = [0, 0, false]
   for (const { outcome, length, node } of attempts) {
     const isVote = outcome === 'refused' || outcome === 'foreign'
-    votes = outcome === 'outage' ? 0 : votes + Number(isVote)
+    // Only the named address leads to another cluster.
+    const isCounted = isVote && (outcome === 'refused' || node.given || !known.isBalanced)
+    votes = outcome === 'outage' ? 0 : votes + Number(isCounted)
     isQuick = isVote && votes <= BALANCED_SIGHTINGS
     const isShort = outcome === 'timeout' && length === 'short'
     if (!(isQuick || isShort || outcome === 'outdated' || isDetour(node, known))) failures += 1
@@ -210,10 +217,6 @@ function successorOf({ nodes, sightings, isBalanced }: Known): Sighting | undefi
 /** A discovered address that may not work from here. */
 function isDetour({ given, hasAnswered }: KnownNode, { isBalanced }: Known): boolean {
   return isBalanced && !given && !hasAnswered
-}
-
-function count(attempts: readonly Attempt[], outcome: Attempt['outcome']): number {
-  return attempts.filter((attempt) => attempt.outcome === outcome).length
 }
 
 /** Milliseconds from now. 0 if the header is missing or not valid (RFC 9110, section 10.2.3). */
