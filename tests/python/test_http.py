@@ -179,6 +179,19 @@ def test_a_cancelled_request_closes_its_connection():
         assert link.is_closed(served.result())
 
 
+def test_close_leaves_the_descriptor_of_another_thread_to_its_request():
+    with Link("threads") as link, ThreadPoolExecutor(1) as pool:
+        connection = link.answer(HEAD)
+        response = pool.submit(link.send)
+        connection.result()
+
+        link.runtime.close()
+        connection.result().sendall(WHOLE.removeprefix(HEAD))
+
+        assert response.result().content == b"{}"
+        assert link.is_closed(connection.result())
+
+
 def test_a_refusal_before_the_end_of_a_body_is_read():
     refusal = WHOLE.replace(b"200 OK", b"413 Content Too Large")
     with Link("threads") as link:

@@ -43,6 +43,9 @@ class Stream(Protocol):
 
     def fileno(self) -> int: ...
 
+    def interrupt(self) -> None:
+        """Ends a request of another thread or task, if that is safe. The request then closes it."""
+
     def close(self) -> None: ...
 
 
@@ -88,9 +91,14 @@ class Pool:
                 self._close(connection)
 
     def close(self) -> None:
-        self._idle = {}
-        for connection in self._open.copy():
-            self._close(connection)
+        idle, self._idle = self._idle, {}
+        opened, self._open = self._open, set()
+        for each in idle.copy().values():
+            with suppress(IndexError):
+                while True:
+                    each.pop().stream.close()
+        for connection in opened.copy():
+            connection.stream.interrupt()
 
     def _take_idle(self, origin: Origin) -> _Connection | None:
         expired = time.monotonic() - IDLE_SECONDS_MAX

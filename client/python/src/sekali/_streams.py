@@ -58,6 +58,9 @@ class BlockingStream:
     def fileno(self) -> int:
         return self._socket.fileno()
 
+    def interrupt(self) -> None:
+        """OpenSSL would go on with a closed descriptor, which may by then be another file's."""
+
     def close(self) -> None:
         self._socket.close()
 
@@ -118,6 +121,9 @@ class AsyncStream(asyncio.Protocol):
 
     def fileno(self) -> int:
         return cast(int, self._transport.get_extra_info("socket").fileno())
+
+    def interrupt(self) -> None:
+        self.close()
 
     def close(self) -> None:
         if not self._loop.is_closed():
