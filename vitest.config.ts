@@ -3,6 +3,7 @@ import path from 'node:path'
 import { defineConfig, type TestUserConfig } from 'vitest/config'
 import { cpuReporter } from './tests/cpu-reporter.ts'
 import { retryReporter } from './tests/retry-reporter.ts'
+import { LongestFirst } from './tests/sequencer.ts'
 import { volume } from './tests/volume.ts'
 
 /** All files of a project run in the same few processes, which load our modules once: a third less CPU time. */
@@ -87,7 +88,7 @@ const suites = (...names: (keyof typeof SUITES)[]): TestUserConfig => ({
 /** Chosen by `--mode`. */
 const MODES: Record<string, TestUserConfig> = {
   test,
-  processes: suites('processes', 'heavy', 'model'),
+  processes: { ...suites('processes', 'heavy', 'model'), sequence: { sequencer: LongestFirst } },
   tools: suites('tools', 'matrix', 'released', 'hostile'),
   packages: suites('packages'),
   // Each test goes on with the containers of the one before.

@@ -3,16 +3,12 @@
 //
 //   node tests/heavy/node/data-dir/run-starts.ts [PATTERN OF STATES]
 
-import { volume } from '../../../volume.ts'
 import { build, copyOf, dropDirectories, entriesIn, filesIn, writeSamples } from './directories.ts'
 import { nodeOf } from './node.ts'
 import { EVENTS_OF_BACKUP, STATES } from './states.ts'
 import { watching } from './steps.ts'
 
 const DELETES_LAST_COPY = 'deletes a last copy'
-/** Faults take most of the time. At the small volume, the seed chooses the states that get them. */
-const FAULTS_IN_ONE_OF = volume(8, 1)
-const seed = Number(process.env.FC_SEED ?? 0)
 
 const [pattern = ''] = process.argv.slice(2)
 const startNode = await nodeOf()
@@ -71,13 +67,11 @@ async function rowOf(state: string): Promise<string> {
     if (!interrupted.has(shape)) interrupted.set(shape, copyOf(directory))
   }
   // The directories of releases are large, and take no steps that the small ones do not take.
-  const hasFaults =
-    !built.isRelease && (pattern !== '' || (STATES.indexOf(state) + seed) % FAULTS_IN_ONE_OF === 0)
-  const plain = await start(built, built.dataDir, hasFaults ? { onCrashPoint: keep } : {})
+  const plain = await start(built, built.dataDir, built.isRelease ? {} : { onCrashPoint: keep })
   const broken = brokenInvariants(built, plain)
   counts.states += 1
   counts.crashPoints += interrupted.size - 1
-  const steps = hasFaults ? plain.steps : 0
+  const steps = built.isRelease ? 0 : plain.steps
   counts.failedSteps += steps
   for (let failsAt = 1; failsAt <= steps; failsAt += 1) {
     const failed = await start(built, built.dataDir, { failsAt })
