@@ -18,6 +18,8 @@ const DISCOVER_EVERY_MS = 2_000
 /** In a large tree, the search for new files takes at most this share of the time. */
 const DISCOVERY_SHARE_MAX = 0.05
 const HELD_UP_MS = 5_000
+/** Without new lines, no other request would show a restore. */
+const ASK_HISTORY_EVERY_MS = 60_000
 
 export class Follower {
   readonly #options: RunOptions
@@ -28,7 +30,9 @@ export class Follower {
   #discoveredMs = { earlier: 0, last: 0 }
   /** Never older than the last search, or a log that was found in an outage would look as if it had no files. */
   #listing = new Listing()
-  readonly #dueMs = { discovery: 0, sleepers: 0, checkpoint: 0, listing: 0 }
+  readonly #dueMs = { discovery: 0, sleepers: 0, checkpoint: 0, listing: 0, history: 0 }
+  /** The cluster's history at the last round. */
+  #history: string | undefined
   /** Of the files that the paths have matched. */
   #bytes = 0
 
@@ -92,6 +96,7 @@ export class Follower {
     const searchedMs = this.#discoveredMs.earlier
     this.#listing = new Listing()
     let hasMore = false
+    this.#noticeRestore()
     if (nowMs() >= this.#dueMs.sleepers) this.#pollSleepers(this.#listing)
     for (const [folder, tails] of this.#families) {
       if (stop.isAsked()) break
@@ -118,6 +123,14 @@ export class Follower {
         yield* tails.turn(this.#listing)
       }
     }
+  }
+
+  #noticeRestore(): void {
+    const destination = this.#destination
+    if (this.#isDue('history', ASK_HISTORY_EVERY_MS)) destination.refreshHistory()
+    if (destination.history === this.#history) return
+    this.#history = destination.history
+    for (const tails of this.#families.values()) tails.recheckClosedFiles()
   }
 
   #pollSleepers(listing: Listing): void {
@@ -151,7 +164,7 @@ export class Follower {
     for (const watch of this.#watches) watch.save()
   }
 
-  #isDue(job: 'discovery' | 'checkpoint' | 'listing', everyMs: number): boolean {
+  #isDue(job: 'discovery' | 'checkpoint' | 'listing' | 'history', everyMs: number): boolean {
     const nowMs = this.#options.nowMs()
     if (nowMs < this.#dueMs[job]) return false
     this.#dueMs[job] = nowMs + everyMs

@@ -82,6 +82,12 @@ export class Tails {
     this.#mayHaveNewFiles = false
   }
 
+  /** A restore may have lost their lines. Open files notice that by themselves. */
+  recheckClosedFiles(): void {
+    this.#rests.keepOnly([])
+    this.#mustList = true
+  }
+
   #isOld(file: FileInfo): boolean {
     return this.family.sightings.quietMs(file) >= OPEN_QUIET_MS_MAX
   }

@@ -14,7 +14,7 @@ import { refusesLookups } from './other-ids.ts'
 import { type LineClient, LineStore } from './stored-lines.ts'
 
 export const DEFAULT_TOPIC = 'logs'
-/** For a question that only decides on a warning. */
+/** For a question that nothing has to wait for. */
 const GLANCE = { deadlineMs: 5_000 }
 
 export interface DestinationOptions {
@@ -77,6 +77,13 @@ export class Destination {
   /** It changes when a response shows that the cluster was restored. */
   get history(): string {
     return this.options.sekali?.history ?? ''
+  }
+
+  /** Any response shows the history, so this looks up an arbitrary id of each topic, which reaches each shard in use. */
+  refreshHistory(): void {
+    const ids = [...this.#stores].flatMap(([topic, store]) => (store ? { topic, event_id: '-' } : []))
+    // The caller repeats it, and the client itself warns of an outage.
+    if (ids.length > 0) this.options.sekali?.seen(ids, GLANCE).catch(() => {})
   }
 
   async eventsOf({ name, isLive, writtenMs, origin, ...input }: Input): Promise<LineEvents> {

@@ -4,7 +4,7 @@ import fs from 'node:fs'
 import { gzipSync } from 'node:zlib'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Shipment } from '../../../cluster/shipper/files/shipment.ts'
-import { dated, machine, refusing, textOf, waiting } from './shipper.ts'
+import { dated, machine, refusing, ship, textOf, waiting } from './shipper.ts'
 
 const [A, B, C] = ['a', 'b', 'c'].map((text) => dated(text))
 
@@ -92,6 +92,30 @@ test('an old file is sent again after a failure, and to a restored cluster', asy
   await publish({ steps: waiting(2) })
   expect(lines()).toEqual([A])
 })
+
+test.each(['app.log', 'app.log.1'])(
+  'an idle follower sends the closed %s again when a restore has lost its end',
+  async (name) => {
+    const { cluster, at, writeTo, lines } = machine()
+    writeTo(name, A, B)
+    age(at(name))
+    // As a real client, it learns the history only from responses.
+    const client = { history: cluster.history }
+    for (const call of ['publish', 'seen', 'get', 'eventsPages'])
+      client[call] = (...given) => {
+        client.history = cluster.history
+        return cluster[call](...given)
+      }
+    const restore = () => {
+      expect(lines()).toEqual([A, B])
+      cluster.restore(1)
+    }
+
+    await ship(client, [at('.')], { steps: [...waiting(15), restore, ...waiting(62)] })
+
+    expect(lines()).toEqual([A, B])
+  },
+)
 
 test.each([[[]], [[A]]])(
   'a line without a newline behind %j is named, and stored after five minutes',
