@@ -21,6 +21,7 @@ const RECURRING = [
   'checks of an expired event',
   'checks of the purge',
   'checks of an expired id',
+  'backlogs that a rule has spared',
   'samples with new summaries',
   'samples with new packs',
   'rounds of the scrubber',

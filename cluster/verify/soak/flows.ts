@@ -10,7 +10,7 @@ export type Flow = (typeof FLOWS)[number]
 /** For each flow, all numbers below this one were acknowledged. */
 export type Acknowledged = Record<Flow, number>
 
-type Marked = Flow | 'secrets' | 'expiring'
+type Marked = Flow | 'secrets' | 'expiring' | 'lagging'
 
 export const topicOf = (flow: Marked): string => `soak.${flow}`
 /** No mark is part of another one. */

@@ -118,7 +118,8 @@ export class Readers {
     })
     await once(endpoint.listen(0, LOOPBACK), 'listening')
     const url = `http://${LOOPBACK}:${(endpoint.address() as AddressInfo).port}`
-    await sekali.push(`${topicOf('hooks')}.*`, { ...WORK, url, secret: WEBHOOK_SECRET }).ended
+    const options = { ...WORK, group: 'endpoint', url, secret: WEBHOOK_SECRET }
+    await sekali.push(`${topicOf('hooks')}.*`, options).ended
   }
 
   async #follow(sekali: Sekali): Promise<void> {

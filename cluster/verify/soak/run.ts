@@ -17,6 +17,7 @@ import { Erasures } from './erasures.ts'
 import { watchExpiry } from './expiry.ts'
 import type { Acknowledged } from './flows.ts'
 import { type Sample, Series, trendsOf, trendText } from './gauges.ts'
+import { lagBehindRule } from './lagging.ts'
 import { Operator } from './operator.ts'
 import { Readers } from './readers.ts'
 import type { SoakReport } from './report.ts'
@@ -49,6 +50,7 @@ export async function runSoak(ports: SoakPorts, options: SoakOptions): Promise<S
   const operator = new Operator(soak, ports.directory, new Erasures(soak))
   await operator.start()
   const expiring = soak.watch('retention', watchExpiry(soak))
+  const lagging = soak.watch('a group that lags', lagBehindRule(soak))
   const senders = new Senders(soak)
   const shipping = new Shipping(soak, path.join(ports.directory, 'shipper'))
   const acknowledged = (): Acknowledged => ({ ...senders.acknowledged, ship: shipping.written })
@@ -68,7 +70,7 @@ export async function runSoak(ports: SoakPorts, options: SoakOptions): Promise<S
 
   await Promise.race([soak.sleep(options.durationMs - soak.now()), ports.stopAsked])
   const durationMs = soak.now()
-  await Promise.all([soak.endLoad(), harming, expiring])
+  await Promise.all([soak.endLoad(), harming, expiring, lagging])
   let content: string | null = null
   const finish = async (): Promise<void> => {
     ports.show('checking the rest, and restoring the last backup …')

@@ -45,4 +45,15 @@ if (PLANTED === 'delay' && NODE_ID === undefined) {
   JSON.stringify = (value, ...rest) =>
     stringify(value?.delay_sec ? { ...value, delay_sec: value.delay_sec + 7 } : value, ...rest)
 }
+// The rule does not wait for any group.
+if (PLANTED === 'rule' && NODE_ID === undefined) {
+  const { stringify } = JSON
+  JSON.stringify = (value, ...rest) =>
+    stringify(
+      value?.rules
+        ? { rules: value.rules.map((rule) => ({ ...rule, also_unfinished: true })) }
+        : value,
+      ...rest,
+    )
+}
 if (PLANTED === 'ship' && process.argv[1]?.endsWith('ship.ts')) process.argv.push('--rate', '0.01')

@@ -74,6 +74,7 @@ const FINDINGS = {
   scrape: /^FOUND .* a scrape: n\d counts \d+ of /m,
   digest: /^FOUND .* the digests at index \d+ differ/m,
   schedule: /^FOUND .* the job mark_orders_\d+_ was delivered \d+ ms early/m,
+  rule: /^FOUND .* the job mark_lagging_0_ has not reached its worker/m,
   ship: /^FOUND .* event \d+ of ship has not reached/m,
 }
 
