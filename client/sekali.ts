@@ -243,7 +243,7 @@ export class Sekali {
 
   /**
    * A worker that POSTs each event of the topic or pattern to `url`, signed as a Standard Webhook.
-   * A 2xx is the ack. After a 410, `ended` rejects with a PushError. Use one group for each endpoint.
+   * A 2xx is the ack. After a 410, `ended` rejects with a PushError.
    *
    * @example
    * ```ts

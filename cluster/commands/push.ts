@@ -56,10 +56,10 @@ async function main(values: ValuesOf<'push'>): Promise<number> {
     onError: (error, message) => {
       if (message === undefined) return
       failed += 1
-      say(`${deliveryText(message, values.group)}: ${reasonOf(error)}`)
+      say(`${deliveryText(message, options.group)}: ${reasonOf(error)}`)
     },
   })
-  void sayIfHeldBack(sekali.queue.group(topic, values.group), pusher.ended)
+  void sayIfHeldBack(sekali.queue.group(topic, options.group), pusher.ended)
   void stop.asked.then(() => {
     const seconds = Math.min(options.graceSeconds ?? Infinity, PUSH_RESPONSE_MS_MAX / 1_000)
     say(`stopping: requests in flight get up to ${seconds} s`)
@@ -106,8 +106,12 @@ async function endpointOf(
   return options
 }
 
-function groupOf(values: ValuesOf<'push'>): Partial<PushOptions> {
+function groupOf(values: ValuesOf<'push'>): Omit<PushOptions, 'url' | 'secret'> {
   const { group, concurrency, tries, timeout, grace } = values
+  if (group === undefined)
+    throw new UsageError(
+      '--group is missing: each endpoint needs its own. To continue a pusher that had none, give --group default',
+    )
   const order = WORK_ORDERS.find((known) => known === values.order)
   if (order !== values.order)
     throw new UsageError(`--order must be one of ${WORK_ORDERS.join(', ')}`)
@@ -116,7 +120,7 @@ function groupOf(values: ValuesOf<'push'>): Partial<PushOptions> {
     throw new UsageError(`--waits takes at most ${RETRIES_MAX} times; the last one repeats`)
   }
   return {
-    ...(group !== undefined && { group }),
+    group,
     ...(order !== undefined && { order }),
     changeOrder: values['change-order'],
     allowOverlap: values['allow-overlap'],

@@ -8,6 +8,8 @@ import { WORK_OPTIONS, type WorkOptions } from '../work/work-options.ts'
 export type PushedMessage = Omit<Message, 'payload'>
 
 export interface PushOptions extends Omit<WorkOptions, 'onError' | 'retrySeconds' | 'maxSeconds'> {
+  /** Pushers of one group divide the events between them, so each endpoint needs its own. */
+  readonly group: string
   /** Gets a POST for each message. Redirects are not followed. */
   readonly url: string | URL
   /** `whsec_…`. During a rotation, a list of two: each request then has both signatures. */

@@ -67,6 +67,11 @@ export class Pusher {
 
   constructor(ports: Ports, topic: string, given: PushOptions, start: (work: Work) => Worker) {
     const options = checked('push()', given, PUSH_OPTIONS)
+    // With a default, two endpoints would each get only a part of the events.
+    if (options.group === undefined)
+      throw new TypeError(
+        "push() needs a group for each endpoint. To continue a pusher that had none, give group: 'default'",
+      )
     const { url, secret, raw, headers, fetch, onDelivered, onProbing, onError, ...ofWorker } =
       options
     this.#ports = ports

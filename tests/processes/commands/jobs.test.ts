@@ -120,7 +120,7 @@ test.each(['work', 'push'])('a busy `%s` ends when its group is removed', async 
   const url = `http://127.0.0.1:${server.address().port}`
   const options = {
     work: ['--exec', `curl -s --noproxy '*' ${url}`],
-    push: ['--url', url, '--secret-file', fileWith('secret', 'A'.repeat(32))],
+    push: ['--group', 'default', '--url', url, '--secret-file', fileWith('secret', 'A'.repeat(32))],
   }
 
   expect(await run(topic, topic, ...options[topic])).toMatchObject({

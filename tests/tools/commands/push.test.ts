@@ -35,6 +35,8 @@ const sekali = cluster.client({ deadlineMs: 120_000 })
 const RECEIVER_PORT = cluster.ports.spare()
 const RECEIVER = `http://127.0.0.1:${RECEIVER_PORT}`
 
+const GROUP = ['--group', 'default']
+
 function file(name: string, content: string | Buffer): string {
   writeFileSync(path.join(directory, name), content)
   return path.join(directory, name)
@@ -97,7 +99,7 @@ test(
     const secrets = file('rotating', `${OLD_SECRET}\n${SECRET}\n`)
     const common = ['orders', '--url', RECEIVER, '--secret-file', secrets, '--concurrency', '16']
     const [victim, survivor] = ['a', 'b'].map((name) =>
-      push(...common, ...TRIAL.options, '--header', `X-Sender: ${name}`),
+      push(...common, ...GROUP, ...TRIAL.options, '--header', `X-Sender: ${name}`),
     )
     const patience = { timeout: TRIAL.patienceMs, interval: 20 }
     const killLeader = async () => {
@@ -155,7 +157,7 @@ test('files from Windows work, a redirect is not followed, and a 410 ends the co
 
   const [code, said] = await push(
     ...['gone', '--url', `${RECEIVER}/t0p`, '--secret-file', secret, '--header', `@${headers}`],
-    ...['--raw', '--waits', '600'],
+    ...[...GROUP, '--raw', '--waits', '600'],
   ).ended
 
   expect(seen).toEqual(['1', '2'].map((id) => ['/t0p', 'Bearer t0p', { id }]))
@@ -177,8 +179,17 @@ test.each([
   [['--waits', '5m'], '--waits must be a whole number from 1 to 43200, not "5m"'],
   [['--order', 'key'], '--order must be one of none, topic, source'],
 ])('a wrong option is refused at the start, by its name: %#', async (wrong, message) => {
-  const good = { '--url': RECEIVER, '--secret-file': file('good', SECRET) }
+  const good = { '--group': 'crm', '--url': RECEIVER, '--secret-file': file('good', SECRET) }
   const options = Object.entries({ ...good, [wrong[0]!]: wrong[1]! }).flat()
 
   expect(await push('orders', ...options).ended).toEqual([2, expect.stringContaining(message)])
+})
+
+test('a pusher without a group is refused, because two endpoints would divide the events', async () => {
+  const options = ['--url', RECEIVER, '--secret-file', file('good', SECRET)]
+
+  expect(await push('orders', ...options).ended).toEqual([
+    2,
+    expect.stringContaining('--group is missing'),
+  ])
 })

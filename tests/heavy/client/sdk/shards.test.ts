@@ -449,6 +449,7 @@ test('push() delivers the events of all shards, and a 410 ends it in all of them
   await sekali.publish(TOPICS.map((topic) => ({ ...event(topic), payload: { topic } })))
   const bodies = new Map<string, unknown>()
   const pusher = sekali.push('**', {
+    group: 'default',
     ...{ url: 'https://crm.test', secret: `whsec_${'A'.repeat(32)}`, raw: true, onError: () => {} },
     fetch: async (_, { headers, body }) => {
       bodies.set(new Headers(headers).get('webhook-id')!, body)

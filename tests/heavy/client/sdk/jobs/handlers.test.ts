@@ -5,6 +5,7 @@ import { GiveUp, RetryLater } from '../../../../../client/index.ts'
 import { openJobs } from './scene.ts'
 
 const PUSH = {
+  group: 'default',
   url: 'https://crm.test',
   secret: btoa('0123456789abcdef0123456789abcdef'),
   onError: () => {},

@@ -48,7 +48,7 @@ function push(
   const probing: boolean[] = []
   let delivered = 0
   const pusher = scene.sekali.push(topic, {
-    ...{ url, secret: SECRET },
+    ...{ group: 'default', url, secret: SECRET },
     fetch: async (_, request) => {
       const headers = request.headers as Record<string, string>
       const one = { id: headers['webhook-id']!, body: request.body as string, headers, request }
@@ -476,6 +476,7 @@ describe('in an outage', () => {
 })
 
 test.each<[Partial<Record<keyof PushOptions, unknown>>, string]>([
+  [{ group: undefined }, 'push() needs a group for each endpoint'],
   [{ url: undefined }, 'url must be a URL that begins with http://'],
   [{ url: 'crm.test:80/t0p' }, 'url must be a URL that begins with http://'],
   [{ url: 'https://me:t0p@crm.test' }, 'url must not hold credentials'],
