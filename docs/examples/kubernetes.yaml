@@ -89,7 +89,7 @@ spec:
                   matchLabels: { app: sekali }
       containers:
         - name: node
-          image: registry.example.com/sekali:0.8.0
+          image: registry.example.com/sekali:0.9.0
           env:
             - name: NODE_ID
               valueFrom: { fieldRef: { fieldPath: metadata.name } }

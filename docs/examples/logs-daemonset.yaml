@@ -33,7 +33,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: sekali-logs
-          image: registry.example.com/sekali:0.8.0
+          image: registry.example.com/sekali:0.9.0
           command: [sekali, ship]
           args: ['/var/log/pods/*/*/*.log', --source, '$(NODE_NAME)']
           env:
