@@ -1,9 +1,9 @@
 // The model of the outbox with new seeds. A failure shows its whole history.
 
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { runHistory } from '../../../client/sdk/outbox/model/history.ts'
 import fc from '../../../properties.ts'
 import { volume } from '../../../volume.ts'
+import { runHistory } from './outbox/model/history.ts'
 
 const COUNT = volume(2_000, 30_000)
 const FIRST = (fc.readConfigureGlobal().seed! >>> 0) * COUNT

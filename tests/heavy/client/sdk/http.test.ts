@@ -10,20 +10,20 @@ import path from 'node:path'
 import { pipeline } from 'node:stream'
 import { EnvHttpProxyAgent } from 'undici'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import type { Message } from '../../../client/contract/api/queue.ts'
-import { readClients } from '../../../client/contract/files/clients-file.ts'
-import { systemPorts } from '../../../client/sdk/call/ports.ts'
-import { Lookups } from '../../../client/sdk/platform/lookups.ts'
-import { HttpTransport } from '../../../client/sdk/platform/node.ts'
-import { type Transport, wasNeverSent } from '../../../client/sdk/platform/transport.ts'
-import { HttpTransport as FetchTransport } from '../../../client/sdk/platform/web.ts'
-import { Sekali, type SekaliOptions } from '../../../client/sekali.ts'
-import { createApiServer } from '../../../node/front/http/server.ts'
-import { startNodes } from '../../node/harness.ts'
-import { eventNumber, events, problem } from './world.ts'
+import type { Message } from '../../../../client/contract/api/queue.ts'
+import { readClients } from '../../../../client/contract/files/clients-file.ts'
+import { systemPorts } from '../../../../client/sdk/call/ports.ts'
+import { Lookups } from '../../../../client/sdk/platform/lookups.ts'
+import { HttpTransport } from '../../../../client/sdk/platform/node.ts'
+import { type Transport, wasNeverSent } from '../../../../client/sdk/platform/transport.ts'
+import { HttpTransport as FetchTransport } from '../../../../client/sdk/platform/web.ts'
+import { Sekali, type SekaliOptions } from '../../../../client/sekali.ts'
+import { createApiServer } from '../../../../node/front/http/server.ts'
+import { eventNumber, events, problem } from '../../../client/sdk/world.ts'
+import { startNodes } from '../../../node/harness.ts'
 
 const LOOPBACK = '127.0.0.1'
-const ROOT = path.resolve(import.meta.dirname, '../../..')
+const ROOT = path.resolve(import.meta.dirname, '../../../..')
 
 /** Real nodes over one order, on real ports. */
 async function listenNodes(count: number, clients?: readonly object[]): Promise<string[]> {

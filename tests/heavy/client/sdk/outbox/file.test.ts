@@ -8,13 +8,13 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { type EncodedEvent, encodeEvent } from '../../../../client/sdk/base/encode.ts'
-import { systemDisk } from '../../../../client/sdk/outbox/disk.ts'
-import { OutboxFile } from '../../../../client/sdk/outbox/file.ts'
-import { HEADER, lineOf } from '../../../../client/sdk/outbox/lines.ts'
-import { eventNumber } from '../world.ts'
+import { type EncodedEvent, encodeEvent } from '../../../../../client/sdk/base/encode.ts'
+import { systemDisk } from '../../../../../client/sdk/outbox/disk.ts'
+import { OutboxFile } from '../../../../../client/sdk/outbox/file.ts'
+import { HEADER, lineOf } from '../../../../../client/sdk/outbox/lines.ts'
+import { eventNumber } from '../../../../client/sdk/world.ts'
 
-const ROOT = path.resolve(import.meta.dirname, '../../../..')
+const ROOT = path.resolve(import.meta.dirname, '../../../../..')
 
 async function freshPath(): Promise<string> {
   const directory = await mkdtemp(path.join(tmpdir(), 'sekali-outbox-'))

@@ -1,8 +1,8 @@
 // One start of a program with the real client. It notes in the ledger what its calls are told.
 
-import { OutboxError, PublishError } from '../../../../../client/sdk/base/outcome.ts'
-import type { Ports } from '../../../../../client/sdk/call/ports.ts'
-import { type PublishOptions, Sekali } from '../../../../../client/sekali.ts'
+import { OutboxError, PublishError } from '../../../../../../client/sdk/base/outcome.ts'
+import type { Ports } from '../../../../../../client/sdk/call/ports.ts'
+import { type PublishOptions, Sekali } from '../../../../../../client/sekali.ts'
 import type { Cluster } from './cluster.ts'
 import { DiskError, type FaultyDisk } from './disk.ts'
 import {

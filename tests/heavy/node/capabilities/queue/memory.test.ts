@@ -1,7 +1,7 @@
 // Responses with large jobs count towards the node's memory before they are built.
 
 import { expect, test } from 'vitest'
-import { startJobs } from './jobs.ts'
+import { startJobs } from '../../../../node/capabilities/queue/jobs.ts'
 
 const MIB = 1024 * 1024
 const IDS = [...'abcdefgh']

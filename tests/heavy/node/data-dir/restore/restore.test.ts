@@ -4,15 +4,20 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test, vi } from 'vitest'
-import { FRAME } from '../../../../client/contract/files/backup.ts'
-import { framesOf } from '../../../../node/capabilities/backup/frames.ts'
-import { openBackup } from '../../../../node/data-dir/restore/backup.ts'
-import type { RestoreOptions } from '../../../../node/data-dir/restore/restore.ts'
-import { EXIT, exitCodeOf } from '../../../../node/exit-codes.ts'
-import { encodeReport } from '../../../../node/peers/report.ts'
-import { jobsOf, startJobs } from '../../capabilities/queue/jobs.ts'
-import { startNode, type TestNode, turnsUntil } from '../../harness.ts'
-import { into, newDirectory, restoreIfEmpty, started } from './tools.ts'
+import { FRAME } from '../../../../../client/contract/files/backup.ts'
+import { framesOf } from '../../../../../node/capabilities/backup/frames.ts'
+import { openBackup } from '../../../../../node/data-dir/restore/backup.ts'
+import type { RestoreOptions } from '../../../../../node/data-dir/restore/restore.ts'
+import { EXIT, exitCodeOf } from '../../../../../node/exit-codes.ts'
+import { encodeReport } from '../../../../../node/peers/report.ts'
+import { jobsOf, startJobs } from '../../../../node/capabilities/queue/jobs.ts'
+import {
+  into,
+  newDirectory,
+  restoreIfEmpty,
+  started,
+} from '../../../../node/data-dir/restore/tools.ts'
+import { startNode, type TestNode, turnsUntil } from '../../../../node/harness.ts'
 
 /** So large that the events are more than one part of a backup. */
 const PAYLOAD = { text: 'x'.repeat(100) }

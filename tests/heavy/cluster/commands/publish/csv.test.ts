@@ -2,9 +2,9 @@
 
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { textOf } from '../../../../cluster/commands/input/file.ts'
-import { csvEvents } from '../../../../cluster/commands/publish/csv-events.ts'
-import type { Dialect } from '../../../../cluster/commands/publish/csv-rows.ts'
+import { textOf } from '../../../../../cluster/commands/input/file.ts'
+import { csvEvents } from '../../../../../cluster/commands/publish/csv-events.ts'
+import type { Dialect } from '../../../../../cluster/commands/publish/csv-rows.ts'
 
 const told: string[] = []
 

@@ -2,8 +2,6 @@
 
 import { mkdirSync } from 'node:fs'
 import { expect, test, vi } from 'vitest'
-import { restored } from '../../../node/data-dir/restore/tools.ts'
-import { turnsUntil } from '../../../node/harness.ts'
 import {
   backup,
   backupOfFormat1,
@@ -17,7 +15,9 @@ import {
   servedNode,
   servedNodes,
   shown,
-} from './tools.ts'
+} from '../../../../cluster/commands/backup/tools.ts'
+import { restored } from '../../../../node/data-dir/restore/tools.ts'
+import { turnsUntil } from '../../../../node/harness.ts'
 
 const REFUSAL = 'begin a new folder'
 

@@ -6,11 +6,11 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
-import type { PublishError } from '../../../../client/sdk/base/outcome.ts'
-import { systemDisk } from '../../../../client/sdk/outbox/disk.ts'
-import { OutboxFile } from '../../../../client/sdk/outbox/file.ts'
-import type { Sekali, SekaliOptions } from '../../../../client/sekali.ts'
-import { A, B, eventNumber, events, json, problem, World } from '../world.ts'
+import type { PublishError } from '../../../../../client/sdk/base/outcome.ts'
+import { systemDisk } from '../../../../../client/sdk/outbox/disk.ts'
+import { OutboxFile } from '../../../../../client/sdk/outbox/file.ts'
+import type { Sekali, SekaliOptions } from '../../../../../client/sekali.ts'
+import { A, B, eventNumber, events, json, problem, World } from '../../../../client/sdk/world.ts'
 
 let outbox: string
 let warnings: string[]

@@ -1,17 +1,17 @@
 // Nodes with different clients files, joined by the real gossip: what works where, and when.
 
 import { describe, expect, test } from 'vitest'
-import { readClients } from '../../../../client/contract/files/clients-file.ts'
-import { readHooks } from '../../../../client/contract/files/hooks-file.ts'
-import { SekaliError } from '../../../../client/errors.ts'
-import { hashToken } from '../../../../node/front/access/access.ts'
-import type { Caller } from '../../../../node/front/access/caller.ts'
-import { ClientList, partsOf } from '../../../../node/front/access/client-list.ts'
-import { hookDigestsOf } from '../../../../node/front/access/hook-digests.ts'
-import { ListDownload, ListSender } from '../../../../node/front/access/list-transfer.ts'
-import { Usage } from '../../../../node/front/access/usage.ts'
-import { STARTING_MS_MAX } from '../../../../node/front/access/voter-files.ts'
-import { clientOf, gossiping } from './gossiping.ts'
+import { readClients } from '../../../../../client/contract/files/clients-file.ts'
+import { readHooks } from '../../../../../client/contract/files/hooks-file.ts'
+import { SekaliError } from '../../../../../client/errors.ts'
+import { hashToken } from '../../../../../node/front/access/access.ts'
+import type { Caller } from '../../../../../node/front/access/caller.ts'
+import { ClientList, partsOf } from '../../../../../node/front/access/client-list.ts'
+import { hookDigestsOf } from '../../../../../node/front/access/hook-digests.ts'
+import { ListDownload, ListSender } from '../../../../../node/front/access/list-transfer.ts'
+import { Usage } from '../../../../../node/front/access/usage.ts'
+import { STARTING_MS_MAX } from '../../../../../node/front/access/voter-files.ts'
+import { clientOf, gossiping } from '../../../../node/front/access/gossiping.ts'
 
 const ADMIN = clientOf('admin')
 const LEAKED = clientOf('leaked')

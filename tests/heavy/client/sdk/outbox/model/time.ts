@@ -1,6 +1,6 @@
 // The time and the chance of one history. Time passes only when nothing else can happen.
 
-import { Random } from '../../../../../raft/core/random.ts'
+import { Random } from '../../../../../../raft/core/random.ts'
 
 export const EPOCH_MS = Date.UTC(2026, 0, 1)
 const HISTORY_MS_MAX = 3_600_000

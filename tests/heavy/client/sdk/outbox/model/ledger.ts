@@ -1,6 +1,6 @@
 // What was published, what the program was told, and what was stored. It judges a history by that.
 
-import type { Published } from '../../../../../client/sdk/base/outcome.ts'
+import type { Published } from '../../../../../../client/sdk/base/outcome.ts'
 import type { Plan } from './plan.ts'
 import { type Dice, EPOCH_MS, type Owner, type Time } from './time.ts'
 

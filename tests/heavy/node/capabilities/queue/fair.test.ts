@@ -1,11 +1,11 @@
 // Fair groups, and the backlog of a group by source.
 
 import { describe, expect, test, vi } from 'vitest'
-import { withoutQuotes } from '../../../../node/capabilities/queue/index.ts'
-import { QueueMachine } from '../../../../node/capabilities/queue/replicated/queue-machine.ts'
-import { SOURCES_READ_MAX } from '../../../../node/capabilities/queue/routes/sources.ts'
-import { startJobs } from './jobs.ts'
-import { QueueTrial } from './replicated/queue-trial.ts'
+import { withoutQuotes } from '../../../../../node/capabilities/queue/index.ts'
+import { QueueMachine } from '../../../../../node/capabilities/queue/replicated/queue-machine.ts'
+import { SOURCES_READ_MAX } from '../../../../../node/capabilities/queue/routes/sources.ts'
+import { startJobs } from '../../../../node/capabilities/queue/jobs.ts'
+import { QueueTrial } from '../../../../node/capabilities/queue/replicated/queue-trial.ts'
 
 /** The ids are `a1`, `a2` and so on. */
 async function burst(jobs, source, count, more = {}) {

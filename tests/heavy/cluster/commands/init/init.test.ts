@@ -7,21 +7,21 @@ import * as fs from 'node:fs'
 import path from 'node:path'
 import { parseEnv } from 'node:util'
 import { describe, expect, onTestFinished } from 'vitest'
-import { addressesOf, namesOf } from '../../../../cluster/commands/init/addresses.ts'
-import { createFolder } from '../../../../cluster/commands/init/create.ts'
+import { addressesOf, namesOf } from '../../../../../cluster/commands/init/addresses.ts'
+import { createFolder } from '../../../../../cluster/commands/init/create.ts'
 import {
   changeMachines,
   machinesForRestore,
   renewCertificates,
-} from '../../../../cluster/commands/init/maintain.ts'
+} from '../../../../../cluster/commands/init/maintain.ts'
 import {
   stepsAfterChange,
   stepsAfterCreation,
   stepsOfRestore,
-} from '../../../../cluster/commands/init/steps.ts'
-import { readConfig } from '../../../../node/config/config.ts'
-import { test as base } from '../../../fixture.ts'
-import { Pki } from '../../../pki.ts'
+} from '../../../../../cluster/commands/init/steps.ts'
+import { readConfig } from '../../../../../node/config/config.ts'
+import { test as base } from '../../../../fixture.ts'
+import { Pki } from '../../../../pki.ts'
 
 const NOW = new Date()
 const inDays = (days: number) => new Date(NOW.getTime() + days * 86_400_000)

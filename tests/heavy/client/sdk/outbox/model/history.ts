@@ -2,8 +2,8 @@
 // last start sends what is left. The seed decides everything.
 
 // The client imports its outbox late, and only the first import takes real time.
-import '../../../../../client/sdk/outbox/outbox.ts'
-import type { Lock } from '../../../../../client/sdk/locks/locks.ts'
+import '../../../../../../client/sdk/outbox/outbox.ts'
+import type { Lock } from '../../../../../../client/sdk/locks/locks.ts'
 import { Cluster, LOST_LOCK, OUTAGES, TOKEN } from './cluster.ts'
 import { FaultyDisk } from './disk.ts'
 import { idsOf, Ledger } from './ledger.ts'

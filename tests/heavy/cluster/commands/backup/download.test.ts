@@ -1,9 +1,7 @@
 // Which node a backup is read from, and what happens if a node fails or purges in the middle.
 
 import { expect, test, vi } from 'vitest'
-import { FRAME, type Frame } from '../../../../client/contract/files/backup.ts'
-import { restored } from '../../../node/data-dir/restore/tools.ts'
-import type { TestNode } from '../../../node/harness.ts'
+import { FRAME, type Frame } from '../../../../../client/contract/files/backup.ts'
 import {
   backup,
   expire,
@@ -16,7 +14,9 @@ import {
   servedNodes,
   shown,
   through,
-} from './tools.ts'
+} from '../../../../cluster/commands/backup/tools.ts'
+import { restored } from '../../../../node/data-dir/restore/tools.ts'
+import type { TestNode } from '../../../../node/harness.ts'
 
 /** Each chunk has one stored value. `before` runs before the node reads one. */
 function inSmallChunks({ replica, machine }: TestNode, before?: (after: number) => Promise<void>) {

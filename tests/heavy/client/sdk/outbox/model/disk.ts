@@ -1,6 +1,6 @@
 // A disk whose operations take time and fail, and which loses or tears what was not synced.
 
-import type { Disk, DiskFile } from '../../../../../client/sdk/outbox/disk.ts'
+import type { Disk, DiskFile } from '../../../../../../client/sdk/outbox/disk.ts'
 import type { Process, Scene } from './ledger.ts'
 
 interface Inode {

@@ -2,11 +2,11 @@
 // A `seed` saves time: the search begins there.
 
 import { vi } from 'vitest'
-import { Session } from '../../../../../client/sdk/call/session.ts'
-import { Backlog } from '../../../../../client/sdk/outbox/backlog.ts'
-import { OutboxFile } from '../../../../../client/sdk/outbox/file.ts'
-import { PendingPublish } from '../../../../../client/sdk/publish/pending-publish.ts'
-import { Sender } from '../../../../../client/sdk/publish/sender.ts'
+import { Session } from '../../../../../../client/sdk/call/session.ts'
+import { Backlog } from '../../../../../../client/sdk/outbox/backlog.ts'
+import { OutboxFile } from '../../../../../../client/sdk/outbox/file.ts'
+import { PendingPublish } from '../../../../../../client/sdk/publish/pending-publish.ts'
+import { Sender } from '../../../../../../client/sdk/publish/sender.ts'
 import { FaultyDisk } from './disk.ts'
 import { LARGE_EVERY } from './plan.ts'
 

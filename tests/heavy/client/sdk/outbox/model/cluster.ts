@@ -1,8 +1,8 @@
 // The shards, and the network that leads to them. An attempt arrives even if its client has left it.
 
-import { HEADERS } from '../../../../../client/contract/api/headers.ts'
-import type { HttpAnswer, HttpRequest } from '../../../../../client/sdk/platform/transport.ts'
-import { json, problem } from '../../world.ts'
+import { HEADERS } from '../../../../../../client/contract/api/headers.ts'
+import type { HttpAnswer, HttpRequest } from '../../../../../../client/sdk/platform/transport.ts'
+import { json, problem } from '../../../../../client/sdk/world.ts'
 import type { Process, Scene, SentEvent } from './ledger.ts'
 
 export const TOKEN = 'right'
