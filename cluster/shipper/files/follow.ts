@@ -31,6 +31,7 @@ export class Follower {
   /** Never older than the last search, or a log that was found in an outage would look as if it had no files. */
   #listing = new Listing()
   readonly #dueMs = { discovery: 0, sleepers: 0, checkpoint: 0, listing: 0, history: 0 }
+  readonly #end = new AbortController()
   /** The cluster's history at the last round. */
   #history: string | undefined
   /** Of the files that the paths have matched. */
@@ -76,6 +77,7 @@ export class Follower {
       yield* this.#checkpoint()
     } finally {
       clearInterval(discovering)
+      this.#end.abort()
       for (const tails of this.#families.values()) tails.close()
     }
   }
@@ -127,7 +129,7 @@ export class Follower {
 
   #noticeRestore(): void {
     const destination = this.#destination
-    if (this.#isDue('history', ASK_HISTORY_EVERY_MS)) destination.refreshHistory()
+    if (this.#isDue('history', ASK_HISTORY_EVERY_MS)) destination.refreshHistory(this.#end.signal)
     if (destination.history === this.#history) return
     this.#history = destination.history
     for (const tails of this.#families.values()) tails.recheckClosedFiles()

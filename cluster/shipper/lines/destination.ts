@@ -80,12 +80,12 @@ export class Destination {
   }
 
   /** Any response shows the history, so this looks up an arbitrary id of each topic, which reaches each shard in use. */
-  refreshHistory(): void {
+  refreshHistory(signal: AbortSignal): void {
     const ids = [...this.#stores].flatMap(([topic, store]) =>
       store ? { topic, event_id: '-' } : [],
     )
     // The caller repeats it, and the client itself warns of an outage.
-    if (ids.length > 0) this.options.sekali?.seen(ids, GLANCE).catch(() => {})
+    if (ids.length > 0) this.options.sekali?.seen(ids, { ...GLANCE, signal }).catch(() => {})
   }
 
   async eventsOf({ name, isLive, writtenMs, origin, ...input }: Input): Promise<LineEvents> {

@@ -4,6 +4,7 @@
 // So where a stored id is followed by an unknown one, the event is read and compared with the file.
 
 import { REQUEST_LIMITS } from '../../../client/contract/api/limits.ts'
+import type { EventsPage } from '../../../client/contract/api/read.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import type { SeenId } from '../../../client/sdk/client-options.ts'
 import type { Sekali } from '../../../client/sekali.ts'
@@ -123,7 +124,9 @@ export class LineStore {
   }
 
   /** At most one event, and how far the topic is forgotten, which nodes say only behind a position. */
-  async firstPage(limit: { deadlineMs?: number } = {}) {
+  async firstPage(
+    limit: { deadlineMs?: number } = {},
+  ): Promise<Pick<EventsPage, 'events' | 'forgotten_to'>> {
     const query = {
       ...FRESH,
       ...limit,
@@ -132,7 +135,13 @@ export class LineStore {
       pageSize: 1,
       onForgotten() {},
     }
-    return (await this.#sekali.eventsPages(query).next()).value!
+    try {
+      return (await this.#sekali.eventsPages(query).next()).value!
+    } catch (error) {
+      // An empty cluster has not assigned that position.
+      if (error instanceof SekaliError && error.code === 'position_ahead') return { events: [] }
+      throw error
+    }
   }
 
   /** Null without such an event, and undefined if its content is forgotten. */

@@ -93,9 +93,13 @@ test('an old file is sent again after a failure, and to a restored cluster', asy
   expect(lines()).toEqual([A])
 })
 
-test.each(['app.log', 'app.log.1'])(
-  'an idle follower sends the closed %s again when a restore has lost its end',
-  async (name) => {
+test.each([
+  ['app.log', 1],
+  ['app.log.1', 1],
+  ['app.log', 0],
+])(
+  'an idle follower sends the closed %s again to another cluster, which has %i of its lines',
+  async (name, kept) => {
     const { cluster, at, writeTo, lines } = machine()
     writeTo(name, A, B)
     age(at(name))
@@ -108,7 +112,7 @@ test.each(['app.log', 'app.log.1'])(
       }
     const restore = () => {
       expect(lines()).toEqual([A, B])
-      cluster.restore(1)
+      cluster.restore(kept)
     }
 
     await ship(client, [at('.')], { steps: [...waiting(15), restore, ...waiting(62)] })

@@ -76,6 +76,8 @@ export class MapCluster {
   }
 
   async *eventsPages({ topic, after }) {
+    if (after > Math.max(this.lastPosition, this.stored.size))
+      throw new SekaliError('position_ahead', 'this cluster has not come so far')
     const events = [...this.stored.values()].filter(
       (event) => event.topic === topic && event.position > after,
     )
