@@ -41,7 +41,11 @@ export class Operator {
       max_age_sec: soak.retentionMs / 1_000,
       max_id_age_sec: soak.idRetentionMs / 1_000,
     }
-    await this.#sekali.retention.setRules([{ topic: '**', except: [topicOf('kept')], ...ages }])
+    // The lagging group would hold back the marks of the first rule, by which expiry.ts times its checks.
+    await this.#sekali.retention.setRules([
+      { topic: '**', except: [topicOf('kept'), topicOf('lagging')], ...ages },
+      { topic: topicOf('lagging'), ...ages },
+    ])
     soak.every(soak.retentionMs / BACKUPS_PER_RETENTION, 'a backup', async () => {
       if (++this.#backups % BACKUPS_PER_FOLDER === 0) rmSync(this.#folder, { recursive: true })
       await soak.unlessHarmed(() => this.#backUp())
