@@ -283,7 +283,10 @@ export const COMMANDS = /** @type {const} */ ({
         'one more header, or a file of them; may be repeated',
         'many',
       ],
-      group: ['NAME', 'pushers of one group share the messages, so each endpoint needs its own'],
+      group: [
+        'NAME',
+        'required; pushers of one group share the messages, so each endpoint needs its own',
+      ],
       'from-now': 'a new group begins with the next event, not with the oldest',
       order: [
         'ORDER',

@@ -14,6 +14,10 @@ const ON_PURPOSE = [
   // It reads nothing, so it cannot be behind or lack a leader.
   'POST /queue/legacy_results > gives > 409 > has vanished',
   'POST /queue/legacy_results > gives > 503 > has vanished',
+  ...['Sekali > prototype', 'Sekali > gives', 'type Sekali > is'].flatMap((type) => [
+    `${type} > push > takes > parameter 2 > group > is required now`,
+    `${type} > push > takes > parameter 2 > group > can no longer be undefined`,
+  ]),
 ]
 
 function unintendedChanges(released: Schema, today: Schema): string[] {
