@@ -16,6 +16,7 @@ import { call, contentOf, isAtRest, publishAll } from './content.ts'
 import { addGroups, groupsOf, workOnGroups } from './groups.ts'
 import { addJobs, ERASED_LOGS, jobsOf, shipLogs } from './jobs-and-logs.ts'
 import { checkOut, fileOf, ROOT, saveApi } from './releases.ts'
+import { replayed } from './replayed.ts'
 import { takeOver } from './shipper.ts'
 
 const [release] = process.argv.slice(2)
@@ -88,6 +89,10 @@ for (const [kind, folder] of Object.entries({ store: 'n1', backup: 'backup' })) 
   const archive = recorded(`${kind}.tar.xz`)
   execFileSync('tar', ['-cJf', archive, '--exclude=LOG*', '-C', own('data'), folder])
 }
+cpSync(own('data/n1/log'), own('replayed-log'), { recursive: true })
+const rebuilt = await replayed(temporary, own('replayed-log'))
+const replay = [{ archive: 'store', members: ['n1'], rebuilt }]
+writeFileSync(recorded('replay.json'), JSON.stringify(replay, null, 2))
 
 await restart()
 const groups = { tokens, states, work: await workOnGroups(url, tokens) }

@@ -1,8 +1,8 @@
 // Nodes replay the logs of all releases, and reach the state that the release had. A changed replay rule would
 // fork a cluster whose nodes have applied different parts of such a log.
 //
-// In replay.json, `answers` are those of the release itself. `digests` and `rebuilt` are those of 0.8 at the end
-// of the log, with the store and from the first entry.
+// In replay.json, `answers` are those of the release itself. `digests` and `rebuilt` are those of 0.8, or of a later
+// release itself, at the end of the log, with the store and from the first entry.
 
 import { execFile } from 'node:child_process'
 import { globSync, readFileSync, rmSync } from 'node:fs'

@@ -10,15 +10,7 @@ import { schemaOfTypes } from './types.ts'
 
 const RELEASED = releasedApis()
 
-const ON_PURPOSE = [
-  // It reads nothing, so it cannot be behind or lack a leader.
-  'POST /queue/legacy_results > gives > 409 > has vanished',
-  'POST /queue/legacy_results > gives > 503 > has vanished',
-  ...['Sekali > prototype', 'Sekali > gives', 'type Sekali > is'].flatMap((type) => [
-    `${type} > push > takes > parameter 2 > group > is required now`,
-    `${type} > push > takes > parameter 2 > group > can no longer be undefined`,
-  ]),
-]
+const ON_PURPOSE: string[] = []
 
 function unintendedChanges(released: Schema, today: Schema): string[] {
   return breakingChanges(released, today).filter((change) => !ON_PURPOSE.includes(change))
