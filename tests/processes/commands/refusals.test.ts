@@ -131,9 +131,10 @@ test('publish gives up the lines of a pipe at its deadline, and names the refusa
 
   command.child.stdin.end('one\n')
 
+  // The outcome is unknown if the deadline ends an attempt before its response.
   expect([await command.code, command.output]).toEqual([
     1,
-    expect.stringMatching(/line 1: forbidden/),
+    expect.stringMatching(/: forbidden: .*\nline 1: (forbidden|outcome_unknown)/s),
   ])
 })
 
