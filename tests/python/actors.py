@@ -114,9 +114,10 @@ class Stage(ExitStack):
         secret.write_text("whsec_" + "A" * 32)
         script = self.directory / "acts.sh"
         script.write_text(SHELL_ACTS)
+        endpoint = ["--url", f"{self.url}/hook", "--secret-file", secret]
         words = {
             "sekali work": ["work", "--exec", f"exec sh {script}"],
-            "sekali push": ["push", "--url", f"{self.url}/hook", "--secret-file", secret],
+            "sekali push": ["push", "--group", "default", *endpoint],
         }
         flags = [
             f"--{name.removesuffix('_seconds').replace('_', '-')}={value}".removesuffix("=True")
