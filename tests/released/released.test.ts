@@ -3,11 +3,10 @@
 
 import { readdirSync } from 'node:fs'
 import path from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { NEWEST_LOG_FORMAT } from '../../node/machine/formats/log-format.ts'
 import { test } from '../fixture.ts'
 import { plainEvent, plainMatch } from '../node/machine/search/plain-scan.ts'
-import { volume } from '../volume.ts'
+import { IS_FULL, volume } from '../volume.ts'
 import { call, contentOf, eventsOf, isAtRest, publishAll } from './content.ts'
 import { groupsOf, workOnGroups } from './groups.ts'
 import { jobsOf, shipLogs, takeJobs } from './jobs-and-logs.ts'
@@ -53,7 +52,9 @@ test.concurrent.for(ARCHIVES)(
     for (let isDone = false; !isDone;) {
       isDone = await isAtRest(url)
       expect(await contentOf(url)).toEqual(expected)
-      if (!isDone) await sleep(volume(1_000, 0))
+      // The small volume reads once during the conversion, because a read of all events is expensive.
+      if (!IS_FULL)
+        await expect.poll(() => isAtRest(url), { timeout: 480_000, interval: 1_000 }).toBe(true)
     }
     expect(await (await fetch(`${url}/metrics`)).text()).toMatch(
       /summary="built"} [1-9].*size="stored"} [1-9]/s,

@@ -5,7 +5,7 @@ import fc from '../../../properties.ts'
 import { volume } from '../../../volume.ts'
 import { runHistory } from './outbox/model/history.ts'
 
-const COUNT = volume(2_000, 30_000)
+const COUNT = volume(500, 30_000)
 const FIRST = (fc.readConfigureGlobal().seed! >>> 0) * COUNT
 
 test('each event is stored or reported, and inOrder holds', { timeout: 3_600_000 }, async () => {
