@@ -19,6 +19,8 @@ const PACES: Record<PurgeNeed, { readonly bytesPerMinute: number; readonly msMax
   erased: { bytesPerMinute: 8 * MB, msMax: 2.5 * MINUTE_MS },
   little: { bytesPerMinute: MB, msMax: 30 * MINUTE_MS },
 }
+/** After this, a round takes no more pauses. An erasure waits for the end of one round, and for all of the next. */
+const HURRY_AFTER_MS = MINUTE_MS
 /** Each time, all records are written again. */
 const EXPUNGE_EVERY_MS = 30 * MINUTE_MS
 const RECORDED_SOON_MS = 200
@@ -62,8 +64,10 @@ export class Purging implements Job {
   }
 
   offer(): Offer {
-    const [startMs, backlog] = [this.#startMs, this.#options.machine.purgeBacklog()]
-    return { startMs, deadlineMs: startMs, backlog, isUrgent: this.#isBehind }
+    const { machine, monotonicMs } = this.#options
+    const [startMs, backlog] = [this.#startMs, machine.purgeBacklog()]
+    const isLong = this.#round !== null && monotonicMs() - this.#round.startMs >= HURRY_AFTER_MS
+    return { startMs, deadlineMs: startMs, backlog, isUrgent: this.#isBehind || isLong }
   }
 
   async step(): Promise<void> {

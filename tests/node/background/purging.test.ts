@@ -43,6 +43,22 @@ test('it does not pause on an idle node, or when it is behind', async () => {
   expect(await pausesAfter(['behind', 'behind'], true)).toEqual([0, 0])
 })
 
+test('on a busy node, each round hurries after a minute, so that erasures do not wait ever longer', async () => {
+  const [clock, endSeconds] = [new Clock(), []]
+  let steps = 0
+  const purge = async () => {
+    await clock.sleep(STEP_MS)
+    if (++steps % 600 > 0) return 'more'
+    endSeconds.push(Math.round(clock.nowMs / 1_000))
+    return 'rest'
+  }
+
+  await clock.run([purgingOf(clock, { purge })], { isBusy: true }, 240_000)
+
+  // Of 600 steps, 150 fill the first minute, and the others take 45 seconds. Ten lie between two rounds.
+  expect(endSeconds).toEqual([105, 220])
+})
+
 test('it lets new erasures gather after a round, unless it was behind in that round', async () => {
   const pauses = await pausesAfter(
     ['more', 'rest', 'behind', 'more', 'rest', 'more', 'rest'],
