@@ -51,6 +51,29 @@ describe('a near cache', () => {
     expect(await world.drive(reader.get('flags'))).toEqual(written)
   })
 
+  test('holds up a writer only briefly if its confirmation meets a silent node', async () => {
+    const { client, world, nodes } = await start()
+    const [writer, reader] = [client().cache(), client().cache({ near: true })]
+    await world.drive(writer.set('flags', { dark: false }))
+    await world.drive(reader.get('flags'))
+    let silent = 0
+    for (const node of nodes) {
+      const { request } = node
+      const swallowing = (path: string, init?: RequestInit) => {
+        if (silent > 0 || !String(init?.body).includes('"dropped":[{')) return request(path, init)
+        silent += 1
+        return new Promise(() => {})
+      }
+      Object.assign(node, { request: swallowing })
+    }
+
+    const written = await world.drive(writer.set('flags', { dark: true }))
+
+    expect(silent).toBe(1)
+    expect(world.nowMs).toBeLessThan(1_000)
+    expect(await world.drive(reader.get('flags'))).toEqual(written)
+  })
+
   test('shows what it has written itself, and writes on without waiting for anybody', async () => {
     const { client, world, nodes } = await start()
     const cache = client().cache({ near: true })
