@@ -42,7 +42,8 @@ const SUITES = {
   tools: { maxWorkers: volume(3, 1) },
   // It asserts how long calls pause, so nothing runs beside it.
   matrix: { maxWorkers: 1, expect: { poll: { timeout: 40_000 } } },
-  released: { maxConcurrency: 16 },
+  // Each test starts a node. With more at once, a node of the suite beside it would need a minute to start.
+  released: { maxConcurrency: 4 },
   // They load nodes to their limits, so nothing runs beside them.
   hostile: { maxWorkers: 1 },
   // Installs what `npm run build` has made into new projects.
