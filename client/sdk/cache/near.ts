@@ -2,22 +2,16 @@
 // lets it use its copies for a few seconds. This file asks for more time in the background. Each
 // answer names copies to delete. A new value is visible only after the program has confirmed this.
 
-import {
-  CACHE_WATCH_MS,
-  type CacheWatchAnswer,
-  cacheWatchAnswerSchema,
-} from '../../contract/api/cache.ts'
-import type { Connection, RequestOptions } from '../call/connection.ts'
+import { CACHE_WATCH_MS, cacheWatchAnswerSchema } from '../../contract/api/cache.ts'
+import type { Connection } from '../call/connection.ts'
 import { onAbort } from '../call/span.ts'
 import { stopwatch } from '../locks/leases.ts'
 import { Copies } from './copies.ts'
 
 /** The time for the last request of a client that closes. It may fail: the lease ends by itself. */
 const LEAVE_MS = 3_000
-/** A writer waits for a confirmation, at most for a lease. Further tries start well within that. */
-const CONFIRM_MS = 5_000
-
-type Keys = CacheWatchAnswer['drop']
+/** A writer waits for a confirmation, so that must pass a silent node well before the lease ends. */
+const CONFIRM_MS = 3_000
 
 export class Near {
   readonly clientId: string
@@ -44,7 +38,7 @@ export class Near {
       this.hasEnded = true
     })
     onAbort(this.#leaving.signal, onAbort(this.#tenure, end))
-    const first = this.#watch(0)
+    const first = this.#watch([], 0)
     const done = (): void => {
       this.isReady = true
     }
@@ -67,42 +61,33 @@ export class Near {
     await this.#connection.cleanUp('POST /cache/watch', body, this.#tenure, LEAVE_MS)
   }
 
-  async #keepWatch(first: Keys): Promise<void> {
-    for (let dropped = first; ;)
-      dropped = await (dropped.length > 0 ? this.#confirm(dropped) : this.#watch(CACHE_WATCH_MS))
+  async #keepWatch(drop: readonly object[]): Promise<void> {
+    for (let dropped = drop; ;) dropped = await this.#watch(dropped, CACHE_WATCH_MS)
   }
 
-  async #watch(waitMs: number): Promise<Keys> {
+  /** Returns the keys whose copies it has deleted. The next call confirms them to the cluster. */
+  async #watch(dropped: readonly object[], waitMs: number): Promise<readonly object[]> {
+    const { copies, clientId: client_id } = this
+    const isUrgent = dropped.length > 0
     let passedMs = stopwatch(this.#connection.ports)
     const body = (wait_ms: number) => {
-      passedMs = stopwatch(this.#connection.ports)
-      return { client_id: this.clientId, dropped: [], wait_ms }
+      // Urgent tries overlap, and any of them may respond, so their lease counts from the first.
+      if (!isUrgent) passedMs = stopwatch(this.#connection.ports)
+      return { client_id, dropped, wait_ms }
     }
-    const answer = await this.#ask({ body, waitMs })
-    return this.#obey(answer, passedMs)
-  }
-
-  /** Its tries overlap, and any of them may respond, so the lease counts from the first. */
-  async #confirm(dropped: Keys): Promise<Keys> {
-    const passedMs = stopwatch(this.#connection.ports)
-    const body = { client_id: this.clientId, dropped, wait_ms: 0 }
-    return this.#obey(await this.#ask({ body, urgentMs: CONFIRM_MS }), passedMs)
-  }
-
-  #ask(options: RequestOptions): Promise<CacheWatchAnswer> {
     const onAbandoned = (): void => {
       this.#mayHaveLease = true
     }
     const span = this.#connection.spanUntilClosed(this.#leaving.signal)
-    const asked = { ...options, span, onAbandoned }
-    return this.#connection.ask('POST /cache/watch', cacheWatchAnswerSchema, asked)
-  }
-
-  /** Returns the keys whose copies it has deleted. The next call confirms them to the cluster. */
-  #obey({ drop, lease_ms }: CacheWatchAnswer, passedMs: () => number): Keys {
+    const asked = { body, waitMs, span, onAbandoned, ...(isUrgent && { urgentMs: CONFIRM_MS }) }
+    const { drop, lease_ms } = await this.#connection.ask(
+      'POST /cache/watch',
+      cacheWatchAnswerSchema,
+      asked,
+    )
     this.#mayHaveLease = true
-    for (const { key } of drop) this.copies.drop(key)
-    this.copies.renew(passedMs, lease_ms)
+    for (const { key } of drop) copies.drop(key)
+    copies.renew(passedMs, lease_ms)
     return drop
   }
 }

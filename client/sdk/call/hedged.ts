@@ -1,5 +1,6 @@
 // A call that cannot wait for the time limit of a try, such as the renewal of a lease. Shorter tries
 // would never succeed on slow disks, so further calls start beside the first, and the first result wins.
+// Of a long poll, only the first call waits, and the others start when its wait is over.
 
 import { SekaliError } from '../../errors.ts'
 import type { Call, Caller } from './caller.ts'
@@ -23,7 +24,8 @@ export async function hedged<Value>(
     const tries = new Tries()
     running += 1
     // The connections of the pool may all wait for the silent node.
-    caller.call({ ...call, hasOwnConnection: !isFirst }, span, tries).then(
+    const own = isFirst ? call : { ...call, hasOwnConnection: true, waitMs: 0 }
+    caller.call(own, span, tries).then(
       (value) => result.resolve(value),
       (error) => {
         running -= 1
@@ -34,8 +36,9 @@ export async function hedged<Value>(
     return tries
   }
   const hedge = async (): Promise<void> => {
-    for (let tries = start(true); running < CALLS; tries = start(false)) {
-      await span.sleep(Math.min(PAUSE_MS_MAX, urgentMs / CALLS))
+    let waitMs = call.waitMs ?? 0
+    for (let tries = start(true); running < CALLS; tries = start(false), waitMs = 0) {
+      await span.sleep(waitMs + Math.min(PAUSE_MS_MAX, urgentMs / CALLS))
       if (tries.node !== null) caller.roster.failed(tries.node)
     }
   }

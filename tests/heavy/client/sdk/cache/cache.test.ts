@@ -2,6 +2,7 @@
 // them.
 
 import { describe, expect, test } from 'vitest'
+import { CACHE_WATCH_MS } from '../../../../../client/contract/api/cache.ts'
 import { CacheMachine } from '../../../../../node/capabilities/cache/cache-machine.ts'
 import { start } from '../../../../client/sdk/cluster.ts'
 import type { World } from '../../../../client/sdk/world.ts'
@@ -26,6 +27,8 @@ function requestsTo(nodes: readonly TestNode[]): { count: number } {
   })
   return requests
 }
+
+const isConfirmation = (init?: RequestInit) => String(init?.body).includes('"dropped":[{')
 
 /** In steps, so that the leader can write clock entries. */
 async function pass(world: World, ms: number): Promise<void> {
@@ -60,7 +63,7 @@ describe('a near cache', () => {
     for (const node of nodes) {
       const { request } = node
       const swallowing = (path: string, init?: RequestInit) => {
-        if (silent > 0 || !String(init?.body).includes('"dropped":[{')) return request(path, init)
+        if (silent > 0 || !isConfirmation(init)) return request(path, init)
         silent += 1
         return new Promise(() => {})
       }
@@ -70,8 +73,29 @@ describe('a near cache', () => {
     const written = await world.drive(writer.set('flags', { dark: true }))
 
     expect(silent).toBe(1)
-    expect(world.nowMs).toBeLessThan(1_000)
+    expect(world.nowMs).toBeLessThan(CACHE_WATCH_MS + 1_000)
     expect(await world.drive(reader.get('flags'))).toEqual(written)
+  })
+
+  test('confirms with one long poll, which no writes can keep from a connection', async () => {
+    const { client, world, nodes } = await start()
+    const [writer, reader] = [client().cache(), client().cache({ near: true })]
+    await world.drive(writer.set('flags', { dark: false }))
+    await world.drive(reader.get('flags'))
+    const waits: number[] = []
+    for (const node of nodes) {
+      const { request } = node
+      const noting = (path: string, init?: RequestInit) => {
+        if (isConfirmation(init)) waits.push(JSON.parse(String(init!.body)).wait_ms)
+        return request(path, init)
+      }
+      Object.assign(node, { request: noting })
+    }
+
+    await world.drive(writer.set('flags', { dark: true }))
+    await pass(world, 2 * CACHE_WATCH_MS)
+
+    expect(waits).toEqual([CACHE_WATCH_MS])
   })
 
   test('shows what it has written itself, and writes on without waiting for anybody', async () => {
@@ -171,7 +195,7 @@ describe('load', () => {
 
     expect(await world.drive(other.get('flags', { load: () => 1 }))).toMatchObject({ value: 1 })
 
-    expect(world.nowMs).toBeLessThan(1_000)
+    expect(world.nowMs).toBeLessThan(CACHE_WATCH_MS + 1_000)
   })
 
   test('whose result comes too late gives what somebody else has written', async () => {
