@@ -1,6 +1,6 @@
 // A call that cannot wait for the time limit of a try, such as the renewal of a lease. Shorter tries
 // would never succeed on slow disks, so further calls start beside the first, and the first result wins.
-// Of a long poll, only the first call waits, and the others start when its wait is over.
+// Of a long poll, only the very first try waits, and further calls start when that wait is over.
 
 import { SekaliError } from '../../errors.ts'
 import type { Call, Caller } from './caller.ts'
@@ -23,8 +23,15 @@ export async function hedged<Value>(
   const start = (isFirst: boolean): Tries => {
     const tries = new Tries()
     running += 1
-    // The connections of the pool may all wait for the silent node.
-    const own = isFirst ? call : { ...call, hasOwnConnection: true, waitMs: 0 }
+    const own: Call<Value> = {
+      ...call,
+      // The connections of the pool may all wait for the silent node.
+      hasOwnConnection: !isFirst || call.waitMs !== undefined,
+      // A retry that waited anew would make its healthy node look silent.
+      get waitMs() {
+        return isFirst && tries.attempts.length === 0 ? call.waitMs : 0
+      },
+    }
     caller.call(own, span, tries).then(
       (value) => result.resolve(value),
       (error) => {

@@ -77,7 +77,10 @@ describe('a near cache', () => {
     expect(await world.drive(reader.get('flags'))).toEqual(written)
   })
 
-  test('confirms with one long poll, which no writes can keep from a connection', async () => {
+  test.each([
+    ['confirms with one long poll', 0, [CACHE_WATCH_MS]],
+    ['repeats a lost confirmation without a wait', 1, [CACHE_WATCH_MS, 0]],
+  ])('%s', async (_, lost, expected) => {
     const { client, world, nodes } = await start()
     const [writer, reader] = [client().cache(), client().cache({ near: true })]
     await world.drive(writer.set('flags', { dark: false }))
@@ -86,8 +89,9 @@ describe('a near cache', () => {
     for (const node of nodes) {
       const { request } = node
       const noting = (path: string, init?: RequestInit) => {
-        if (isConfirmation(init)) waits.push(JSON.parse(String(init!.body)).wait_ms)
-        return request(path, init)
+        if (!isConfirmation(init)) return request(path, init)
+        waits.push(JSON.parse(String(init!.body)).wait_ms)
+        return waits.length > lost ? request(path, init) : Promise.reject(new Error('reset'))
       }
       Object.assign(node, { request: noting })
     }
@@ -95,7 +99,7 @@ describe('a near cache', () => {
     await world.drive(writer.set('flags', { dark: true }))
     await pass(world, 2 * CACHE_WATCH_MS)
 
-    expect(waits).toEqual([CACHE_WATCH_MS])
+    expect(waits).toEqual(expected)
   })
 
   test('shows what it has written itself, and writes on without waiting for anybody', async () => {
@@ -195,7 +199,7 @@ describe('load', () => {
 
     expect(await world.drive(other.get('flags', { load: () => 1 }))).toMatchObject({ value: 1 })
 
-    expect(world.nowMs).toBeLessThan(CACHE_WATCH_MS + 1_000)
+    expect(world.nowMs).toBeLessThan(1_000)
   })
 
   test('whose result comes too late gives what somebody else has written', async () => {
