@@ -7,8 +7,12 @@ import { DEADLINE_MS, type Soak } from './context.ts'
 const EVERY_MS = 1_000
 /** Names change, so that nodes must let go of the old ones. */
 const NEW_NAME_MS = 10_000
+const FILL_EVERY_MS = 100
+/** As in the cache's limits, which never change. */
+const REPLACED_WRITES_MAX = 10_000
 
 export function startSharing(soak: Soak): void {
+  fillReplacedWrites(soak)
   let holder: Lock | null = null
   let last = { name: '', token: 0 }
   for (const sekali of [soak.client(), soak.client()]) {
@@ -38,4 +42,16 @@ export function startSharing(soak: Soak): void {
       }),
     )
   }
+}
+
+/**
+ * A node remembers its last replaced writes. The turns at the lock alone would need over 80 minutes to
+ * reach that bound, and the growth until then would look like a leak.
+ */
+function fillReplacedWrites(soak: Soak): void {
+  const cache = soak.client().cache()
+  let written = 0
+  soak.every(FILL_EVERY_MS, 'writes to the cache', async () => {
+    if (written < REPLACED_WRITES_MAX) await cache.set('soak.filler', ++written)
+  })
 }
