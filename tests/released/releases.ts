@@ -10,7 +10,7 @@ import type { Schema } from './api/schemas.ts'
 export const ROOT = path.join(import.meta.dirname, '..', '..')
 
 /** The release whose programs keep working, and with whose nodes today's clients work. */
-export const PREVIOUS = '05683d4'
+export const PREVIOUS = 'fcfb2f1'
 
 export const fileOf = (release: string, name: string) =>
   path.join(import.meta.dirname, release, name)
