@@ -1,6 +1,6 @@
 // How the queue, the cache and retention decided in the log formats in which no node serves. Today, every
 // rule is false. None may change: nodes that have applied different parts of an old log would fork.
-// tests/released/replay.test.ts replays such logs.
+// tests/released/replay.slow.test.ts replays such logs.
 
 export interface OldRules {
   /** All groups share one small room, and dead messages stay among the others. */

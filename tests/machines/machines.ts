@@ -7,7 +7,7 @@ import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'nod
 import path from 'node:path'
 import { text } from 'node:stream/consumers'
 import { Guard } from '../../cluster/local/guard.ts'
-import { ROOT } from '../processes/docs/pages.ts'
+import { ROOT } from '../docs/pages.ts'
 
 const STUBS = {
   npx: `shift; exec node '${ROOT}/cluster/sekali.mjs' "$@"`,

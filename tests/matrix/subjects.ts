@@ -5,7 +5,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { createInterface } from 'node:readline'
 import { onTestFinished } from 'vitest'
-import { program } from '../tools/programs.ts'
+import { program } from '../programs.ts'
 
 const COMMON = ['publish', 'read', 'follow', 'lock', 'worker', 'group'] as const
 

@@ -6,7 +6,7 @@ import { chmodSync, chownSync, mkdirSync } from 'node:fs'
 import { createServer, request } from 'node:http'
 import path from 'node:path'
 import { promisify } from 'node:util'
-import { program } from '../tools/programs.ts'
+import { program } from '../programs.ts'
 
 export async function startPostgres(directory, port) {
   const data = path.join(directory, 'postgres')

@@ -1,7 +1,7 @@
 // The experiments of docs/design/course.md, run as they stand there: each shows what the page lets a student find out.
 
 import { expect, test } from 'vitest'
-import { program } from '../processes/docs/pages.ts'
+import { program } from '../docs/pages.ts'
 import { simulated } from './index.ts'
 
 /** Everything that an experiment prints. */

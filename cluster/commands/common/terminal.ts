@@ -1,7 +1,7 @@
 // What commands write for people goes through printable(), so that no text from an event, a file or
 // an endpoint can clear the screen or forge a line. Each argument of print() and say() is one line.
 //
-// Commands write only through this file and screen.ts; tests/heavy/layering.test.ts checks that.
+// Commands write only through this file and screen.ts; tests/lint/layering.slow.test.ts checks that.
 
 import { once } from 'node:events'
 

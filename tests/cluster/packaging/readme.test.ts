@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test } from 'vitest'
 import { deadLinks, standalone } from '../../../cluster/packaging/readme.ts'
-import { ROOT } from '../../processes/docs/pages.ts'
+import { ROOT } from '../../docs/pages.ts'
 
 test.for(['README.md', 'client/README.md', 'client/python/README.md'])(
   '%s has no dead link in its package',

@@ -1,4 +1,4 @@
-// Patterns of messages. tests/tools/interop/tracebacks.test.ts has the exceptions of real programs.
+// Patterns of messages. tests/interop/tracebacks.slow.test.ts has the exceptions of real programs.
 
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'

@@ -10,7 +10,7 @@ import {
   reportLines,
 } from '../../../../cluster/verify/chaos/report.ts'
 import { Ledger, type Verdict } from '../../../../cluster/verify/ledger/ledger.ts'
-import { verdictWith } from '../../../heavy/cluster/verify/ledger/judge.ts'
+import { verdictWith } from '../ledger/judge.ts'
 
 const DIGEST = '0'.repeat(32)
 

@@ -1,4 +1,4 @@
-// The page at /, as it is served. What it does in a browser is tried in one (tests/tools/browser/page.test.ts).
+// The page at /, as it is served. What it does in a browser is tried in one (tests/browser/page.slow.test.ts).
 
 import { globSync } from 'node:fs'
 import { basename, join } from 'node:path'

@@ -1,4 +1,4 @@
-// When the main thread collects its dead buffers itself. tests/hostile/memory.test.ts measures the effect.
+// When the main thread collects its dead buffers itself. tests/hostile/memory.slow.test.ts measures the effect.
 
 import { expect, test } from 'vitest'
 import { DeadBuffers } from '../../../../node/front/admission/dead-buffers.ts'

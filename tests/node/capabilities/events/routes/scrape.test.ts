@@ -1,4 +1,4 @@
-// GET /metrics/search. tests/tools/monitoring/log-alerts.test.ts has it read by Prometheus.
+// GET /metrics/search. tests/interop/monitoring/log-alerts.slow.test.ts has it read by Prometheus.
 
 import { expect, test, vi } from 'vitest'
 import { startNode, startNodes, turnsUntil } from '../../../harness.ts'

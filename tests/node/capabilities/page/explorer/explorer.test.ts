@@ -1,5 +1,5 @@
 // The explorer's pure parts: its address, its intervals, and what a row
-// shows of a payload. tests/tools/browser/explorer.test.ts has the whole page in a browser.
+// shows of a payload. tests/browser/explorer.slow.test.ts has the whole page in a browser.
 
 import { describe, expect, test } from 'vitest'
 import { parseExactly } from '../../../../../node/capabilities/page/common/ask.mjs'
