@@ -2,7 +2,7 @@
 #
 #   promtool test rules sekali.rules.test.yml
 #
-# tests/tools/monitoring/alerts checks that each fires once in a long incident, and then ends.
+# tests/interop/monitoring/alerts checks that each fires once in a long incident, and then ends.
 # A series is told by its first values, 15 seconds apart: `0x4` is five times 0, `0+3x4` is 0 3 6 9 12.
 
 rule_files: [sekali.rules.yml]

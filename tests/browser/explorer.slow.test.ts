@@ -644,7 +644,7 @@ describe('live', () => {
     await says(page, '#error').toBe('')
   })
 
-  test('says when the node is frozen', async () => {
+  test.runIf(IS_FULL)('says when the node is frozen', async () => {
     const { page } = await open('/explore?topic=digits&live=1')
     await says(page, '#progress').toBe('Following new events.')
 

@@ -155,7 +155,7 @@ async function openCopiedLink(page: Page): Promise<Page> {
 
 const numberIn = (text = '') => Number(text.replaceAll(',', ''))
 
-test.each(volume([LOOKS[0]], LOOKS))(
+test.runIf(IS_FULL).each(LOOKS)(
   'clicks show 5xx by path and p95 by route, and a link shows the same on another node (%s, %o)',
   async (colorScheme, viewport) => {
     const { page, complaints } = await open('/explore?since=all', { colorScheme, viewport })

@@ -4,8 +4,8 @@ import * as v from 'valibot'
 import { describe, expect, test, vi } from 'vitest'
 import { z } from 'zod'
 import { messageOf } from '../../client/index.ts'
-import { problem } from './sdk/world.ts'
 import { openJobs } from './sdk/job-scene.ts'
+import { problem } from './sdk/world.ts'
 
 const due = new Date('2030-01-07T09:00:00Z')
 const toDate = v.pipe(

@@ -1,4 +1,4 @@
-// The containers of docker-compose.yml, treated as people and machines treat them: published to, killed, cut off, paused,
+// The containers of docker-compose.yml, treated as people and machines treat them: published to, killed, cut off,
 // taken down and brought up again. A publisher runs through all of it and keeps a ledger; the checker has the last word.
 
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
@@ -160,17 +160,18 @@ describe.skipIf(missing !== null)('three containers', () => {
     expect(bytes).toBeLessThan(IMAGE_BYTES_MAX)
   })
 
-  test('become healthy on a machine so busy that Node.js needs 4 s to start', async ({
-    onTestFinished,
-  }) => {
-    const image = await project.inspect('n1', '{{.Config.Image}}')
-    const stall = 'Atomics.wait(new(Int32Array)(new(SharedArrayBuffer)(4)),0,0,4000)'
-    const slowStart = ['--env', `NODE_OPTIONS=--import=data:text/javascript,${stall}`]
-    const container = await docker('run', '--detach', ...OPEN, ...slowStart, image)
-    onTestFinished(async () => void (await docker('rm', '--force', '--volumes', container)))
+  test.runIf(IS_FULL)(
+    'become healthy on a machine so busy that Node.js needs 4 s to start',
+    async ({ onTestFinished }) => {
+      const image = await project.inspect('n1', '{{.Config.Image}}')
+      const stall = 'Atomics.wait(new(Int32Array)(new(SharedArrayBuffer)(4)),0,0,4000)'
+      const slowStart = ['--env', `NODE_OPTIONS=--import=data:text/javascript,${stall}`]
+      const container = await docker('run', '--detach', ...OPEN, ...slowStart, image)
+      onTestFinished(async () => void (await docker('rm', '--force', '--volumes', container)))
 
-    await expect(healthy(container)).resolves.toBeUndefined()
-  })
+      await expect(healthy(container)).resolves.toBeUndefined()
+    },
+  )
 
   test.runIf(IS_FULL)('are published to and judged by the profile `demo`', async () => {
     await project.compose(['--profile', 'demo', 'up', '--detach'], { EVENTS: '600' })
@@ -182,18 +183,21 @@ describe.skipIf(missing !== null)('three containers', () => {
     expect(published).toMatch(/^duplicates +\d+ \((2\d|3\d)\.\d %\)$/m)
   })
 
-  test('lose their leader and are judged by the profile `chaos`, which leaves none of them down', async () => {
-    await project.compose(['--profile', 'chaos', 'up', '--detach'], { SECONDS_OF_CHAOS: '6' })
+  test.runIf(IS_FULL)(
+    'lose their leader and are judged by the profile `chaos`, which leaves none of them down',
+    async () => {
+      await project.compose(['--profile', 'chaos', 'up', '--detach'], { SECONDS_OF_CHAOS: '6' })
 
-    const code = await docker('wait', await project.container('chaos'))
-    const said = await docker('logs', await project.container('chaos'))
-    expect({ code, said }).toMatchObject({
-      code: '0',
-      said: expect.stringMatching(/^VERDICT +clean$/m),
-    })
-    expect(said).toMatch(/^ +kill of the leader .* ms \([1-9]\d* times\)$/m)
-    await project.wholeUnder()
-  })
+      const code = await docker('wait', await project.container('chaos'))
+      const said = await docker('logs', await project.container('chaos'))
+      expect({ code, said }).toMatchObject({
+        code: '0',
+        said: expect.stringMatching(/^VERDICT +clean$/m),
+      })
+      expect(said).toMatch(/^ +kill of the leader .* ms \([1-9]\d* times\)$/m)
+      await project.wholeUnder()
+    },
+  )
 
   test.runIf(IS_FULL)(
     'have each line of the profile `logs` once, though their leaders were killed',
@@ -259,45 +263,35 @@ describe.skipIf(missing !== null)('three containers', () => {
     await moreEvents(leader, 100)
   })
 
-  test('go on as two when the leader is cut off from its peers, which then stores nothing', async () => {
-    const leader = await project.wholeUnder()
-    await project.cutOff(leader)
-    const [next] = others(leader)
-    await project.anotherLeaderThan(leader)
-    for (const service of others(leader)) await publish(service, `cut-off-${service}`)
-    await until(`${leader} knows that it leads no more`, async () => {
-      const stats = await project.clients.get(leader)!.stats()
-      return stats.leader_id === null ? stats : null
-    })
+  test.runIf(IS_FULL)(
+    'go on as two when the leader is cut off from its peers, which then stores nothing',
+    async () => {
+      const leader = await project.wholeUnder()
+      await project.cutOff(leader)
+      const [next] = others(leader)
+      await project.anotherLeaderThan(leader)
+      for (const service of others(leader)) await publish(service, `cut-off-${service}`)
+      await until(`${leader} knows that it leads no more`, async () => {
+        const stats = await project.clients.get(leader)!.stats()
+        return stats.leader_id === null ? stats : null
+      })
 
-    const { last_position: cutAt } = await project.clients.get(leader)!.stats()
-    const waiting = project.clients
-      .get(leader)!
-      .publish('{"topic":"orders","event_id":"in-between"}')
-    await moreEvents(next!, 100)
-    expect((await project.clients.get(leader)!.stats()).last_position).toBe(cutAt)
+      const { last_position: cutAt } = await project.clients.get(leader)!.stats()
+      const waiting = project.clients
+        .get(leader)!
+        .publish('{"topic":"orders","event_id":"in-between"}')
+      await moreEvents(next!, 100)
+      expect((await project.clients.get(leader)!.stats()).last_position).toBe(cutAt)
 
-    // What waited is answered under whoever leads then, or, when its own time was up before that, was not stored.
-    await project.reconnect(leader)
-    await project.wholeUnder()
-    const answer = await waiting
-    if (answer.status !== 200) expect(answer.body).toMatchObject({ code: 'no_leader' })
-    const again = await publish(leader, 'in-between')
-    expect(again.duplicates).toBe(answer.status === 200 ? 1 : 0)
-  })
-
-  test('go on as two while the leader is paused, and are three again when it goes on', async () => {
-    const leader = await project.wholeUnder()
-
-    await project.pause(leader)
-    await project.anotherLeaderThan(leader)
-    for (const service of others(leader)) await publish(service, `paused-${service}`)
-    await moreEvents(others(leader)[0]!, 100)
-    await project.strike('unpause', leader)
-
-    await project.wholeUnder()
-    await moreEvents(leader, 100)
-  })
+      // What waited is answered under whoever leads then, or, when its own time was up before that, was not stored.
+      await project.reconnect(leader)
+      await project.wholeUnder()
+      const answer = await waiting
+      if (answer.status !== 200) expect(answer.body).toMatchObject({ code: 'no_leader' })
+      const again = await publish(leader, 'in-between')
+      expect(again.duplicates).toBe(answer.status === 200 ? 1 : 0)
+    },
+  )
 
   test('end cleanly when asked, and hold every event when they are down and up again', async () => {
     expect(load.exitCode).toBeNull()

@@ -128,18 +128,6 @@ export class ComposeProject {
    * The engine cannot freeze a container ("unable to freeze") while a process starts in it, and a
    * health check starts every 5 s. So it is asked until the container is paused.
    */
-  async pause(service: Service): Promise<void> {
-    let complaint: unknown
-    await until(`${service} is paused`, async () => {
-      await this.strike('pause', service).catch((error: unknown) => {
-        complaint = error
-      })
-      return (await this.inspect(service, '{{.State.Paused}}')) === 'true' ? true : null
-    }).catch((error: unknown) => {
-      throw new Error(`${service} could not be paused`, { cause: complaint ?? error })
-    })
-  }
-
   /** No peer reaches it any more; its clients do. */
   async cutOff(service: Service): Promise<void> {
     await docker('network', 'disconnect', `${this.name}_peers`, await this.container(service))

@@ -1,4 +1,4 @@
-// Runs the programs that the documentation shows. `npm run test:tools` runs the one in Go, because its first build takes
+// Runs the programs that the documentation shows. tests/interop runs the one in Go, because its first build takes
 // a minute.
 
 import { describeLanguage } from './language.ts'

@@ -9,11 +9,11 @@ export const ROOT = path.join(import.meta.dirname, '../..')
 /** Reasons why the tests do not run a block. A block names its reason in its first line, after `sh`. */
 export const REASONS: Readonly<Record<string, string>> = {
   asks: 'asks for a secret; tests/interop/hooks.slow.test.ts runs it',
-  docker: 'needs a Docker engine; npm run test:compose has one',
+  docker: 'needs a Docker engine; tests/compose has one',
   long: 'runs for longer than a test may; what it starts has tests of its own',
   machine: 'is for other machines than this one',
   whole: 'is run with the others like it, by tests/cluster/commands/init/life.slow.test.ts',
-  program: 'needs a program that npm does not bring; npm run test:tools has some',
+  program: 'needs a program that npm does not bring; tests/interop has some',
 }
 
 export interface Command {
@@ -44,7 +44,7 @@ export interface Page {
 export function pages(): readonly Page[] {
   const docs = globSync('docs/**/*.md', { cwd: ROOT }).sort()
   const ofCode = globSync(
-    '{client,client/python,raft,node,node/*,node/*/*,cluster/*,cluster/verify/*,tests,.ci}/README.md',
+    '{client,client/python,raft,node,node/*,node/*/*,cluster/*,cluster/verify/*,tests,tests/simulation,tests/compose,.ci}/README.md',
     {
       cwd: ROOT,
     },

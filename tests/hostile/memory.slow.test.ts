@@ -8,7 +8,7 @@ import { request } from 'node:http'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { type Cluster, clusterOfFile, directoryOfFile } from '../fixture.ts'
-import { IS_FULL, rowsOf, volume } from '../volume.ts'
+import { drawn, IS_FULL, rowsOf, volume } from '../volume.ts'
 import { EVENTS, type GreedyRequest, HOOKS, LOGS, OTHERS, REFUSED_LOGS } from './greedy-requests.ts'
 
 const CLIENTS = 8
@@ -89,6 +89,14 @@ async function attack(cluster: Cluster, name: string, greedy: GreedyRequest): Pr
   expect(peakMib).toBeLessThan(ANONYMOUS_MIB_MAX)
 }
 
+/** Each takes ten seconds or more. */
+const DEAR = [
+  'webhook: millions of objects',
+  'webhook: ten thousand events in 20 kB',
+  'the largest messages for sixty groups',
+  'POST /locks/acquire with millions of objects',
+]
+
 const GROUPS = {
   events: rowsOf(EVENTS, ['millions of empty objects', 'a zstd frame with a window of 128 MiB']),
   'refused logs': rowsOf(REFUSED_LOGS, [
@@ -99,17 +107,13 @@ const GROUPS = {
   'other routes': rowsOf(OTHERS, [
     'events of a megabyte, round 1',
     'webhook: unsigned gzip',
-    'webhook: millions of objects',
-    'webhook: ten thousand events in 20 kB',
     'the largest messages',
-    'the largest messages for sixty groups',
     'sixty ordered groups',
     'the largest messages for sixty ordered groups',
     'the largest page',
-
-    'POST /locks/acquire with millions of objects',
     'GET /backup',
     'GET /metrics',
+    ...drawn(DEAR, 1),
   ]),
 }
 

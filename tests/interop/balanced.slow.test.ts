@@ -9,11 +9,11 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
 import { Sekali } from '../../client/index.ts'
 import { SlowDisk, slowDiskLacks } from '../../cluster/verify/chaos/slow-disk.ts'
-import { IS_FULL, volume } from '../volume.ts'
-import { machines } from '../faults/hand-made.ts'
+import { machines } from '../failover/hand-made.ts'
+import { SteadyLoad } from '../failover/steady-load.ts'
 import { startNginx } from '../nginx.ts'
 import { program } from '../programs.ts'
-import { SteadyLoad } from '../faults/steady-load.ts'
+import { drawn, IS_FULL, volume } from '../volume.ts'
 
 const ALL = [1, 2, 3]
 const SECRET = 'h'.repeat(32)
@@ -130,10 +130,15 @@ test('Kubernetes drains as long as systemd does, and replaces no pod by itself',
   expect(example('kubernetes.yaml')).toContain('updateStrategy: { type: OnDelete }')
 })
 
-test.each([
-  ['HAProxy', balanced],
-  ['nginx', behindNginx],
-])('a rolling restart behind %s loses no webhook, and one of 5 MB passes', async (_, setUp) => {
+test.each(
+  drawn(
+    [
+      ['HAProxy', balanced],
+      ['nginx', behindNginx],
+    ],
+    1,
+  ),
+)('a rolling restart behind %s loses no webhook, and one of 5 MB passes', async (_, setUp) => {
   const { m, nodes, start, front } = await setUp()
   const end = deliveriesTo(front)
 

@@ -1,6 +1,5 @@
-// Events followed by two clients that are not ours, over kills of the node each is on: the npm EventSource, and the
-// EventSource of Debian's Chromium, in the page of docs/examples that goes on at another node. Beside them an EventSource
-// of Chromium's that does nothing but come back to its own node by itself.
+// Chromium's EventSource follows events over kills of its node: once in the page of docs/examples, which goes on at
+// another node, and once without help, when it comes back to its own node.
 
 import { readFileSync } from 'node:fs'
 import { createServer, type Server } from 'node:http'
@@ -8,15 +7,10 @@ import type { AddressInfo } from 'node:net'
 import path from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import {
-  type Consumer,
-  eventSourceConsumer,
-  expectAllOnce,
-  publishThroughKills,
-} from '../cluster/follow-world.ts'
+import { launchBrowser, openTab } from '../browser/browser.ts'
+import { type Consumer, expectAllOnce, publishThroughKills } from '../cluster/follow-world.ts'
 import { clusterOfFile } from '../fixture.ts'
 import { volume } from '../volume.ts'
-import { launchBrowser, openTab } from '../browser/browser.ts'
 
 const EVENTS = volume(2_000, 20_000)
 const ROOT = path.join(import.meta.dirname, '../..')
@@ -83,7 +77,7 @@ async function faithfulConsumer(url: string): Promise<Consumer> {
 test(
   'both have all of it, once and in order',
   async () => {
-    const hunted = [eventSourceConsumer(cluster.urls), await exampleConsumer()]
+    const hunted = [await exampleConsumer()]
     consumers.push(...hunted, await faithfulConsumer(cluster.urls[0]!))
 
     await publishThroughKills(cluster, consumers, { hunted, count: EVENTS, rounds: volume(1, 3) })

@@ -8,8 +8,8 @@ import { expect } from 'vitest'
 import { NO_TEXT } from '../../cluster/commands/input/encoding.ts'
 import { cannotRemember } from '../../cluster/shipper/files/state-files.ts'
 import { missed, WARNINGS } from '../../cluster/shipper/files/warnings.ts'
+import { nodeOf } from '../damage/last-copy.ts'
 import { test } from '../fixture.ts'
-import { nodeOf } from '../faults/last-copy.ts'
 
 const SCRIPT = path.join(import.meta.dirname, '../../docs/examples/ship-journal.sh')
 const GUIDE = path.join(import.meta.dirname, '../../docs/guides/logs.md')

@@ -5,11 +5,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
-import { startNode } from '../node/harness.ts'
 import { describeLanguage, listen, withNodes } from '../docs/language.ts'
 import { pages, program as shown } from '../docs/pages.ts'
-import { IS_FULL } from '../volume.ts'
+import { startNode } from '../node/harness.ts'
 import { program, run } from '../programs.ts'
+import { IS_FULL } from '../volume.ts'
 
 const PAGE = 'docs/guides/clients.md'
 /** Installing, generating and compiling. */

@@ -10,9 +10,9 @@ import { gunzipSync } from 'node:zlib'
 import { expect, onTestFinished, test } from 'vitest'
 import { seededRandom } from '../../cluster/commands/publish/synthetic.ts'
 import { clusterOfFile, directoryOfFile } from '../fixture.ts'
+import { program, run } from '../programs.ts'
 import { codeOf } from '../released/releases.ts'
 import { volume } from '../volume.ts'
-import { program, run } from '../programs.ts'
 
 const SEKALI = path.join(import.meta.dirname, '../../cluster/sekali.mjs')
 /** Of the releases from which `ship` takes over. */
@@ -76,7 +76,7 @@ test('each line that is still in some file is in exactly one event', async () =>
     await command.ships(writers[0]!.write())
     appear()
     if (round % 4 === 0) await rotate(2)
-    const rotating = rotate(round % 4 === 2 ? 1 : 0)
+    const rotating = rotate(round % 4 === 1 ? 1 : 0)
     await command.ships(unsynced.write(3))
     unsynced.sync()
     await command.ships(unsynced.write(3))

@@ -8,8 +8,8 @@ import { promisify } from 'node:util'
 import { beforeAll, expect, test } from 'vitest'
 import { LOOPBACK } from '../../cluster/local/ports.ts'
 import { clusterOfFile, directoryOfFile } from '../fixture.ts'
-import { volume } from '../volume.ts'
 import { program } from '../programs.ts'
+import { IS_FULL, volume } from '../volume.ts'
 import { Balancer } from './balancer.ts'
 
 const NPM_PACKAGES = ['pino@10.4.0', 'pino-loki@3.0.0', 'winston@3.19.0', 'winston-loki@6.1.7']
@@ -32,7 +32,8 @@ beforeAll(async () => {
       '--no-audit',
       ...NPM_PACKAGES,
     ]),
-    run(python, ['-m', 'pip', 'install', '--quiet', '--target', PYTHONPATH, ...PYTHON_PACKAGES]),
+    IS_FULL &&
+      run(python, ['-m', 'pip', 'install', '--quiet', '--target', PYTHONPATH, ...PYTHON_PACKAGES]),
   ])
 }, 300_000)
 
@@ -69,8 +70,7 @@ test.each([
   'pino-loki',
   'winston-loki',
   'winston-loki-json',
-  'python-logging-loki',
-  'loki-logger-handler',
+  ...volume([], ['python-logging-loki', 'loki-logger-handler']),
 ])('%s delivers each of 300 lines with its level', async (name) => {
   await expectEachLineOnce(name, 300, new Balancer(cluster, { lost: [] }))
 })

@@ -7,8 +7,8 @@ import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 import { LOOPBACK } from '../../cluster/local/ports.ts'
 import { clusterOfFile, directoryOfFile } from '../fixture.ts'
-import { rowsOf, volume } from '../volume.ts'
 import { program } from '../programs.ts'
+import { rowsOf, volume } from '../volume.ts'
 import { Balancer } from './balancer.ts'
 
 const LINES = volume(4_000, 20_000)
@@ -58,7 +58,7 @@ const SERVICES = {
   python: inPython,
 }
 
-test.each(rowsOf(SERVICES, ['node-protobuf', 'python']))(
+test.each(rowsOf(SERVICES, ['node-protobuf']))(
   '%s: each line is stored once',
   async (name, service) => {
     const { command, env } = await service()

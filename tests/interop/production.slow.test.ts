@@ -8,9 +8,9 @@ import { CloudEvent, HTTP } from 'cloudevents'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { Sekali } from '../../client/index.ts'
 import { leasePorts } from '../../cluster/local/ports.ts'
+import { launchBrowser } from '../browser/browser.ts'
 import { directoryOfFile } from '../fixture.ts'
 import { Machines } from '../machines/machines.ts'
-import { launchBrowser } from '../browser/browser.ts'
 import { Prometheus } from './monitoring/prometheus.ts'
 
 const directory = directoryOfFile()

@@ -4,12 +4,12 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect } from 'vitest'
 import { run } from '../cluster/load.ts'
+import { program as printed, ROOT } from '../docs/pages.ts'
 import { clusterOfFile, directoryOfFile, test } from '../fixture.ts'
 import { idsIn } from '../node/capabilities/retention/tools.ts'
 import { restored } from '../node/data-dir/restore/tools.ts'
-import { program as printed, ROOT } from '../docs/pages.ts'
-import { IS_FULL } from '../volume.ts'
 import { program } from '../programs.ts'
+import { IS_FULL } from '../volume.ts'
 
 const cluster = await clusterOfFile({ count: 1 })
 const cwd = directoryOfFile()

@@ -7,14 +7,12 @@ import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { until } from '../cluster/follow-world.ts'
 import { clusterOfFile, directoryOfFile } from '../fixture.ts'
-import { volume } from '../volume.ts'
 import { program, run } from '../programs.ts'
+import { volume } from '../volume.ts'
 
 const LINES = volume(2_400, 6_000)
 const LINES_AT_ONCE = 200
-const EXAMPLE = path.join(
-  import.meta.dirname, '../../docs/examples/syslog-ng.conf',
-)
+const EXAMPLE = path.join(import.meta.dirname, '../../docs/examples/syslog-ng.conf')
 
 const directory = directoryOfFile()
 const cluster = await clusterOfFile()

@@ -1,6 +1,7 @@
 // No regular expression of the product needs more than linear time. recheck decides most of them by
 // their automaton, and tries the others with a seeded search for slow inputs.
 
+import { execFileSync } from 'node:child_process'
 import { globSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { runInNewContext } from 'node:vm'
@@ -9,6 +10,7 @@ import ts from 'typescript'
 import { expect, test } from 'vitest'
 import { TEXT_FORMATS } from '../../client/contract/logs/log-formats.ts'
 import { ACCESS_LOG_FORMAT, KNOWN_FORMATS } from '../../client/contract/logs/time-formats.ts'
+import { PREVIOUS } from '../released/releases.ts'
 import { volume } from '../volume.ts'
 
 const ROOT = path.join(import.meta.dirname, '../..')
@@ -17,6 +19,7 @@ const BUILT_FROM_INPUT = 'node/machine/search/needle.ts'
 /** Imported constants and parameters for which `name` cannot stand. */
 const KNOWN = { flags: '', parts: [{ raw: [''] }] }
 /** A function makes these, so its source does not show them. */
+const FOLDER_OF_FORMATS = 'client/contract/logs/'
 const COMPILED = [
   ...KNOWN_FORMATS,
   ACCESS_LOG_FORMAT,
@@ -78,6 +81,13 @@ async function faultOf({ source, flags }) {
   return status === 'safe' ? null : (complexity?.summary ?? error.kind)
 }
 
+/** The files that are as the previous release had them. The small volume does not search their expressions again. */
+function releasedFiles() {
+  const git = (...words) => execFileSync('git', words, { cwd: ROOT, encoding: 'utf8' }).split('\n')
+  const changed = new Set(git('diff', '--name-only', '--no-renames', PREVIOUS))
+  return new Set(git('ls-tree', '-r', '--name-only', PREVIOUS)).difference(changed)
+}
+
 test('the check tells a quadratic expression from a linear one', async () => {
   expect([await faultOf(/0+$/), await faultOf(/^0+/)]).toEqual(['2nd degree polynomial', null])
 })
@@ -85,10 +95,15 @@ test('the check tells a quadratic expression from a linear one', async () => {
 test('every regular expression of the product is linear', async () => {
   const files = globSync('{raft,node,client,cluster}/**/*.{ts,mjs}', { cwd: ROOT })
   const expressions = [...files.flatMap(expressionsIn), ...COMPILED]
+  const released = volume(releasedFiles(), new Set())
+  const isDue = ({ place }) =>
+    place.includes(':')
+      ? !released.has(place.split(':')[0])
+      : files.some((file) => file.startsWith(FOLDER_OF_FORMATS) && !released.has(file))
 
   const slow = []
   const checked = new Set()
-  for (const { place, expression } of expressions) {
+  for (const { place, expression } of expressions.filter(isDue)) {
     if (checked.has(String(expression))) continue
     checked.add(String(expression))
     const fault = await faultOf(expression)

@@ -12,13 +12,14 @@ const setting = { checkout: await bundled(ROOT), patienceMs: 60_000 }
 
 afterAll(closeShells)
 
-test.concurrent.for(
-  volume([12n, 40n], [12n, 40n, 49n, 139n, 209_104_525n, 164_990_890n, 164_990_899n]),
-)('the product agrees with the model in the history of seed %s', async (seed, { expect }) => {
-  const outcome = await runHistory(seed, setting)
-  expect(outcome.violation, reportOf(outcome)).toBeNull()
-  expect(outcome.steps.length).toBeGreaterThan(10)
-})
+test.concurrent.for(volume([12n], [12n, 40n, 49n, 139n, 209_104_525n, 164_990_890n, 164_990_899n]))(
+  'the product agrees with the model in the history of seed %s',
+  async (seed, { expect }) => {
+    const outcome = await runHistory(seed, setting)
+    expect(outcome.violation, reportOf(outcome)).toBeNull()
+    expect(outcome.steps.length).toBeGreaterThan(10)
+  },
+)
 
 test('every constant that the small world changes exists', () => {
   const missing = Object.entries(SMALL).flatMap(([file, constants]) => {

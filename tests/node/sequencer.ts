@@ -306,6 +306,7 @@ export class SequencedReplica implements Consensus {
       const look = (): void => {
         if (!holds() && !signal.aborted) return
         this.#waiting.delete(look)
+        signal.removeEventListener('abort', look)
         if (signal.aborted) reject(signal.reason)
         else resolve()
       }

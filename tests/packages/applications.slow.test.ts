@@ -6,7 +6,7 @@ import { cpSync } from 'node:fs'
 import path from 'node:path'
 import { expect } from 'vitest'
 import { test } from '../fixture.ts'
-import { volume } from '../volume.ts'
+import { drawn, IS_FULL, volume } from '../volume.ts'
 import { Project, ROOT, tarball } from './project.ts'
 import { startPostgres, startProxy } from './services.ts'
 
@@ -64,7 +64,7 @@ const slowDown = (table) => `
   CREATE FUNCTION slow() RETURNS trigger AS 'BEGIN PERFORM pg_sleep(0.15); RETURN NEW; END' LANGUAGE plpgsql;
   CREATE TRIGGER slow BEFORE INSERT ON ${table} FOR EACH ROW EXECUTE FUNCTION slow()`
 
-test.for(Object.keys(APPLICATIONS))(
+test.for(drawn(Object.keys(APPLICATIONS), 1))(
   '%s books each job once',
   async (name, { cluster, sekali, directory, teardown }) => {
     const { table, badRow, install, command, stopsWith = 0 } = APPLICATIONS[name]
@@ -164,15 +164,18 @@ test.for(Object.keys(APPLICATIONS))(
   },
 )
 
-test('the tests of the FastAPI application pass', async ({ newCluster, directory, teardown }) => {
-  const cluster = await newCluster({ count: 1 })
-  const project = new Project()
-  teardown.add(() => project.remove())
-  const database = await startPostgres(directory, cluster.ports.spare())
-  teardown.add(database.stop)
-  const env = { ...database.env, SEKALI_NODES: cluster.urls.join() }
-  cpSync(path.join(ROOT, 'docs/examples/fastapi'), project.directory, { recursive: true })
-  await installPython(project, env)
+test.runIf(IS_FULL)(
+  'the tests of the FastAPI application pass',
+  async ({ newCluster, directory, teardown }) => {
+    const cluster = await newCluster({ count: 1 })
+    const project = new Project()
+    teardown.add(() => project.remove())
+    const database = await startPostgres(directory, cluster.ports.spare())
+    teardown.add(database.stop)
+    const env = { ...database.env, SEKALI_NODES: cluster.urls.join() }
+    cpSync(path.join(ROOT, 'docs/examples/fastapi'), project.directory, { recursive: true })
+    await installPython(project, env)
 
-  expect(await project.run(PYTHON, ['-m', 'pytest'], env)).toContain('4 passed')
-})
+    expect(await project.run(PYTHON, ['-m', 'pytest'], env)).toContain('4 passed')
+  },
+)

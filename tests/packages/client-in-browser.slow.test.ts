@@ -3,8 +3,8 @@
 import path from 'node:path'
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { clusterOfFile } from '../fixture.ts'
 import { launchBrowser, openTab } from '../browser/browser.ts'
+import { clusterOfFile } from '../fixture.ts'
 import { Project, tarball } from './project.ts'
 
 const project = new Project()

@@ -8,10 +8,11 @@ import { createRequire } from 'node:module'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { clusterOfFile } from '../fixture.ts'
+import { volume } from '../volume.ts'
 import { Project, tarball } from './project.ts'
 
 /** The older one also binds each AbortController to a request. */
-const VERSIONS = ['1.20261229.1', '1.20260426.1']
+const VERSIONS = [...volume([], ['1.20261229.1']), '1.20260426.1']
 const OVERLAP = 10
 
 const project = new Project()

@@ -3,8 +3,8 @@
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { clusterOfFile } from '../fixture.ts'
 import { program as printed } from '../docs/pages.ts'
+import { clusterOfFile } from '../fixture.ts'
 import { Project, ROOT, tarball } from './project.ts'
 
 const project = new Project()

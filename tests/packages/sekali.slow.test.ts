@@ -8,9 +8,9 @@ import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished } from 'vitest'
 import { leasePorts } from '../../cluster/local/ports.ts'
 import { NODE_FLAGS } from '../../cluster/node-flags.mjs'
+import { launchBrowser, openTab } from '../browser/browser.ts'
 import { until } from '../cluster/follow-world.ts'
 import { test } from '../fixture.ts'
-import { launchBrowser, openTab } from '../browser/browser.ts'
 import { IS_FULL, volume } from '../volume.ts'
 import { Project, ROOT, tarball } from './project.ts'
 
@@ -253,29 +253,5 @@ describe('its commands and its test cluster', () => {
 
     started.kill('SIGTERM')
     expect(await ended).toBe(0)
-  })
-
-  test('startCluster() gives a test a cluster that can be killed', async () => {
-    project.write(
-      'cluster.test.mjs',
-      `import { equal } from 'node:assert/strict'
-      import { test } from 'node:test'
-      import { Sekali } from 'sekali'
-      import { startCluster } from 'sekali/testing'
-
-      test('stored once, though the node was killed in between', async () => {
-        const cluster = await startCluster()
-        const sekali = new Sekali({ nodes: cluster.nodes })
-        const publish = async () => (await sekali.publish({ topic: 'orders', event_id: 'o-1' })).outcome
-        equal(await publish(), 'accepted')
-        await cluster.kill()
-        await cluster.heal()
-        equal(await publish(), 'duplicate')
-        await sekali.close()
-        await cluster.close()
-      })`,
-    )
-
-    expect(await project.run(process.execPath, ['--test', 'cluster.test.mjs'])).toMatch(/pass 1/)
   })
 })

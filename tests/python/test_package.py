@@ -12,7 +12,7 @@ import venv
 import httpx
 import pytest
 
-from support import MANUAL, PACKAGE, PATIENCE_SECONDS, ROOT, example, python
+from support import MANUAL, PACKAGE, PATIENCE_SECONDS, ROOT, example, python, volume
 
 
 def pip(*arguments):
@@ -34,7 +34,7 @@ def git_url(directory):
     return f"git+{directory.as_uri()}#subdirectory=client/python"
 
 
-@pytest.mark.parametrize("source", [wheel, git_url])
+@pytest.mark.parametrize("source", volume([wheel], [wheel, git_url]))
 def test_the_fastapi_example_runs_in_a_new_environment(client, nodes, topic, tmp_path, source):
     venv.create(tmp_path / "venv", symlinks=True)
     installed = tmp_path / "venv/bin/python"

@@ -6,13 +6,14 @@ import { readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { expect } from 'vitest'
-import { nodeProgram } from '../../cluster/local/node-program.ts'
 import {
   NEWEST_LOG_FORMAT,
   OLDEST_SERVED_LOG_FORMAT,
 } from '../../node/machine/formats/log-format.ts'
 import { compare, run } from '../cluster/load.ts'
 import { test } from '../fixture.ts'
+import { nodeWithShortFormatWait } from '../short-format-wait.ts'
+import { IS_FULL, volume } from '../volume.ts'
 import { checkOut, fileOf } from './releases.ts'
 
 const LAST_RELEASE = '5556d54'
@@ -23,7 +24,7 @@ async function clusterOf(release, directory, newCluster) {
   checkOut(release, directory)
   symlinkSync(path.join(ROOT, 'node_modules'), file('node_modules'))
   writeFileSync(file('entry.mjs'), 'await import(process.env.PROGRAM)')
-  const [OLD, NEW] = [{ PROGRAM: file('node/main.ts') }, { PROGRAM: nodeProgram() }]
+  const [OLD, NEW] = [{ PROGRAM: file('node/main.ts') }, { PROGRAM: nodeWithShortFormatWait() }]
   return { OLD, NEW, cluster: await newCluster({ entry: file('entry.mjs'), env: OLD }) }
 }
 
@@ -38,7 +39,7 @@ test('nodes of the last release share the cluster, and can come back until the l
   const restart = async (id, release) => {
     await cluster.stop(id)
     const event = () => ({ topic: 't', event_id: `${published++}` })
-    await Promise.all(Array.from({ length: 2_000 }, () => sekali.publish(event())))
+    await Promise.all(Array.from({ length: volume(500, 2_000) }, () => sekali.publish(event())))
     cluster.start(id, release)
     await cluster.waitForAll()
   }
@@ -71,31 +72,34 @@ test('nodes of the last release share the cluster, and can come back until the l
   expect(await stats.json()).toMatchObject({ unique_processed: published })
 }, 400_000)
 
-test('nodes of 0.7 are told that they are too old, and their cluster works after one stop', async ({
-  directory,
-  newCluster,
-}) => {
-  const { cluster, NEW } = await clusterOf('5d0dbb0', directory, newCluster)
-  const logOf = (id) => () => readFileSync(cluster.dataDir.logPath(id), 'utf8')
-  const post = (id) =>
-    fetch(`${cluster.url(id)}/publish`, {
-      method: 'POST',
-      headers: { 'content-type': 'application/json' },
-      body: JSON.stringify({ topic: 't', event_id: 'e' }),
-    }).then((response) => response.json())
-  await post('n1')
+test.runIf(IS_FULL)(
+  'nodes of 0.7 are told that they are too old, and their cluster works after one stop',
+  async ({ directory, newCluster }) => {
+    const { cluster, NEW } = await clusterOf('5d0dbb0', directory, newCluster)
+    const logOf = (id) => () => readFileSync(cluster.dataDir.logPath(id), 'utf8')
+    const post = (id) =>
+      fetch(`${cluster.url(id)}/publish`, {
+        method: 'POST',
+        headers: { 'content-type': 'application/json' },
+        body: JSON.stringify({ topic: 't', event_id: 'e' }),
+      }).then((response) => response.json())
+    await post('n1')
 
-  await cluster.stop('n1')
-  cluster.start('n1', NEW)
+    await cluster.stop('n1')
+    cluster.start('n1', NEW)
 
-  await expect.poll(logOf('n2'), { timeout: 60_000 }).toContain('n1 needs format 10 or a later one')
-  await expect.poll(logOf('n1'), { timeout: 60_000 }).toContain('or one stop of all nodes')
-  expect((await fetch(`${cluster.url('n1')}/readyz`)).status).toBe(503)
-  await Promise.all(['n2', 'n3'].map((id) => cluster.stop(id)))
-  for (const id of ['n2', 'n3']) cluster.start(id, NEW)
-  await cluster.waitForAll()
-  expect(await post('n1')).toMatchObject({ results: [{ outcome: 'duplicate' }] })
-}, 200_000)
+    await expect
+      .poll(logOf('n2'), { timeout: 60_000 })
+      .toContain('n1 needs format 10 or a later one')
+    await expect.poll(logOf('n1'), { timeout: 60_000 }).toContain('or one stop of all nodes')
+    expect((await fetch(`${cluster.url('n1')}/readyz`)).status).toBe(503)
+    await Promise.all(['n2', 'n3'].map((id) => cluster.stop(id)))
+    for (const id of ['n2', 'n3']) cluster.start(id, NEW)
+    await cluster.waitForAll()
+    expect(await post('n1')).toMatchObject({ results: [{ outcome: 'duplicate' }] })
+  },
+  200_000,
+)
 
 test('the logs that be81193 has stored add no event and no conflict after the upgrade', async ({
   directory,

@@ -1,8 +1,8 @@
 // Every effect of the script is a crash point. The full volume takes all of them.
 
 import { describe, expect, test } from 'vitest'
-import { CRASH_MODES, runCrashPoint } from './faults/crash-points.ts'
 import { volume } from '../volume.ts'
+import { CRASH_MODES, runCrashPoint } from './faults/crash-points.ts'
 
 const STRIDE = volume(80, 1)
 

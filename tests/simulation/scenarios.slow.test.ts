@@ -1,18 +1,17 @@
-// Scenarios on two threads, and a sample of planted bugs that must be caught soon.
+// Each scenario with fixed seeds, and a sample of planted bugs that must be caught soon.
 
-import { availableParallelism } from 'node:os'
-import { isDeepStrictEqual } from 'node:util'
 import { describe, expect, test } from 'vitest'
+import { drawn, volume } from '../volume.ts'
+import { SCENARIOS } from './faults/faults.ts'
 import { overridesOf } from './faults/swarm.ts'
-import { runSeeds, type SeedResult, type SeedRun } from './run/run-seed.ts'
+import { runSeed } from './run/run-seed.ts'
 import { hunt } from './run/run-zoo.ts'
 import { ZOO } from './zoo.ts'
-import { volume } from '../volume.ts'
 
-const SCENARIO_SEEDS = volume(1, 2)
+const SEEDS = volume([1], [1, 2])
 const SCENARIO_SECONDS = 30
 /** Clients fight over locks, share jobs, keep copies and forget events, and the nodes change their release, while nodes crash. */
-const SCENARIOS = [
+const OF_FEATURES = [
   'locks',
   'queue',
   'jobs',
@@ -27,45 +26,25 @@ const SCENARIOS = [
   'packing',
   'lost-keys',
   'volume-snapshots',
-] as const
+]
+const OTHERS = Object.keys(SCENARIOS).filter((name) => !OF_FEATURES.includes(name))
 const SECONDS = 60
-const WORKERS = Math.min(2, availableParallelism())
 
-async function runAll(runs: readonly SeedRun[]): Promise<readonly SeedResult[]> {
-  const results: SeedResult[] = []
-  const failed = () => results.some(({ failure }) => failure !== null)
-  await runSeeds(
-    runs,
-    WORKERS,
-    (result) => results.push(result),
-    () => !failed(),
-  )
-  return results
-}
+const RUNS = [...drawn(OF_FEATURES, 7), ...drawn(OTHERS, 4)].flatMap((name) =>
+  SEEDS.map((seed) => [name, seed]),
+)
 
-/** Shows the run again. */
-function commandOf({ seed, seconds, overrides }: SeedRun): string {
-  const scenario = SCENARIOS.find((name) => isDeepStrictEqual(overrides, overridesOf(name)))
-  return `npm run simulate -- --seed ${seed} --seconds ${seconds} --scenario ${scenario}`
-}
+test.each(RUNS)(
+  `npm run simulate -- --scenario %s --seed %i --seconds ${SCENARIO_SECONDS}`,
+  async (name, seed) => {
+    const run = { seed, seconds: SCENARIO_SECONDS, overrides: overridesOf(name) }
 
-const failuresOf = (results: readonly SeedResult[]): readonly string[] =>
-  results.flatMap(({ run, failure }) =>
-    failure === null ? [] : [`${commandOf(run)}: ${failure.message}`],
-  )
+    // Every run of a seed is the same.
+    const { failure } = await runSeed({ ...run, twice: seed === 1 && name === 'queue' })
 
-test(`${SCENARIO_SEEDS} seeds of ${SCENARIO_SECONDS} virtual seconds for each of: ${SCENARIOS.join(', ')}`, async () => {
-  const runs = SCENARIOS.flatMap((name) =>
-    Array.from({ length: SCENARIO_SEEDS }, (_, i) => ({
-      seed: i + 1,
-      seconds: SCENARIO_SECONDS,
-      overrides: overridesOf(name),
-      twice: i === 0 && name === 'queue', // every run of a seed is the same
-    })),
-  )
-
-  expect(failuresOf(await runAll(runs))).toEqual([])
-}, 300_000)
+    expect(failure?.message).toBeUndefined()
+  },
+)
 
 describe('the zoo', () => {
   // These are caught within a few seeds. `.ci/run --full zoo` hunts all.
@@ -80,7 +59,7 @@ describe('the zoo', () => {
     'a delayed message lets its key go on',
   ]
 
-  test.each(volume(BUGS.slice(0, 4), BUGS))('is caught: %s', async (bug) => {
+  test.each(volume(BUGS.slice(0, 2), BUGS))('is caught: %s', async (bug) => {
     const plant = ZOO.find((candidate) => candidate.bug === bug)!
 
     const { failure } = await hunt(plant, 40, SECONDS)

@@ -3,9 +3,9 @@
 
 import { describe, expect, test } from 'vitest'
 import type { Sekali } from '../../../client/sekali.ts'
+import { FOUNDING_ENTRIES, PUBLISH_DEADLINE_MS, turnsUntil } from '../../node/harness.ts'
 import { start, urlOf } from './cluster.ts'
 import { eventNumber, events } from './world.ts'
-import { FOUNDING_ENTRIES, PUBLISH_DEADLINE_MS, turnsUntil } from '../../node/harness.ts'
 
 const all = async <Item>(items: AsyncIterable<Item>): Promise<Item[]> => {
   const list: Item[] = []

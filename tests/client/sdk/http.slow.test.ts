@@ -19,8 +19,8 @@ import { type Transport, wasNeverSent } from '../../../client/sdk/platform/trans
 import { HttpTransport as FetchTransport } from '../../../client/sdk/platform/web.ts'
 import { Sekali, type SekaliOptions } from '../../../client/sekali.ts'
 import { createApiServer } from '../../../node/front/http/server.ts'
-import { eventNumber, events, problem } from './world.ts'
 import { startNodes } from '../../node/harness.ts'
+import { eventNumber, events, problem } from './world.ts'
 
 const LOOPBACK = '127.0.0.1'
 const ROOT = path.resolve(import.meta.dirname, '../../..')

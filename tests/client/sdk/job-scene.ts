@@ -2,9 +2,9 @@
 // `users`, 1 has `payments`, and 2 has `orders`.
 
 import { Sekali } from '../../../client/index.ts'
+import { startNode } from '../../node/harness.ts'
 import { throughApp } from './work/work-scene.ts'
 import { World, withoutPreconditions } from './world.ts'
-import { startNode } from '../../node/harness.ts'
 
 export async function openJobs({ shards = 1, ...ofNode } = {}) {
   const world = new World()

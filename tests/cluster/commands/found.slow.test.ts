@@ -5,6 +5,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect } from 'vitest'
 import { type Cluster, test } from '../../fixture.ts'
+import { IS_FULL } from '../../volume.ts'
 
 const COMMAND = path.join(import.meta.dirname, '../../../cluster/sekali.mjs')
 const WAITING = { env: { NEW_CLUSTER: 'off' }, isStarted: false }
@@ -107,22 +108,27 @@ test('a node with data is not overridden by two empty ones', async ({ newCluster
   expect(await call(cluster, 'n3', '/stats')).toMatchObject({ last_position: 1, leader_id: null })
 })
 
-test('a trace in one directory stops the founding, and a replaced empty disk does not', async ({
-  newCluster,
-}) => {
-  const cluster = await newCluster({ ...WAITING, env: { ...WAITING.env, ...SHORT_DEADLINE } })
-  const mark = path.join(cluster.dataDir.nodeDir('n2'), '.restore-failed')
-  await startWaiting(cluster)
-  writeFileSync(mark, '')
-  expect((await call(cluster, 'n2', '/readyz')).detail).toContain('.restore-failed')
-  expect(await found([cluster.url('n2')])).toEqual(result(1, /DATA_DIR of n2 has \.restore-failed/))
-  expect(await found([cluster.url('n1')])).toEqual(result(1, /DATA_DIR of n2 has \.restore-failed/))
+test.runIf(IS_FULL)(
+  'a trace in one directory stops the founding, and a replaced empty disk does not',
+  async ({ newCluster }) => {
+    const cluster = await newCluster({ ...WAITING, env: { ...WAITING.env, ...SHORT_DEADLINE } })
+    const mark = path.join(cluster.dataDir.nodeDir('n2'), '.restore-failed')
+    await startWaiting(cluster)
+    writeFileSync(mark, '')
+    expect((await call(cluster, 'n2', '/readyz')).detail).toContain('.restore-failed')
+    expect(await found([cluster.url('n2')])).toEqual(
+      result(1, /DATA_DIR of n2 has \.restore-failed/),
+    )
+    expect(await found([cluster.url('n1')])).toEqual(
+      result(1, /DATA_DIR of n2 has \.restore-failed/),
+    )
 
-  await loseDisks(cluster, ['n2'])
-  cluster.start('n2')
-  await expect.poll(() => call(cluster, 'n2', '/cluster')).toMatchObject({ standing: 'suspect' })
-  expect(await found([cluster.url('n2'), cluster.url('n3')])).toEqual(result(0, FOUNDED))
-})
+    await loseDisks(cluster, ['n2'])
+    cluster.start('n2')
+    await expect.poll(() => call(cluster, 'n2', '/cluster')).toMatchObject({ standing: 'suspect' })
+    expect(await found([cluster.url('n2'), cluster.url('n3')])).toEqual(result(0, FOUNDED))
+  },
+)
 
 test('a single node with a secret waits too, and the command needs the right to operate', async ({
   newCluster,

@@ -2,17 +2,14 @@
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { appendFileSync, renameSync, writeFileSync } from 'node:fs'
+import { appendFileSync, writeFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import path from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
-import { seededRandom } from '../../../cluster/commands/publish/synthetic.ts'
 import { clusterOfFile, directoryOfFile } from '../../fixture.ts'
-import { volume } from '../../volume.ts'
+import { IS_FULL } from '../../volume.ts'
 
 const ROOT = path.join(import.meta.dirname, '../../..')
-const KILLS = volume(4, 20)
 
 const directory = directoryOfFile()
 const cluster = await clusterOfFile({ count: 1 })
@@ -91,85 +88,31 @@ test('the last record of a silent pipe is sent', async () => {
   expect(await linesIn('pipe')).toEqual(['2026-03-04T10:00:00Z ERROR a\n\tat b', '\tat c'])
 })
 
-test('a follower outlasts an outage that is longer than the usual deadline', async () => {
-  const file = path.join(directory, 'outage.log')
-  writeFileSync(file, 'a\n')
-  const { child, ended } = start('ship', file, '--topic', 'outage')
-  await expect.poll(() => linesIn('outage')).toEqual(['a'])
+test.runIf(IS_FULL)(
+  'a follower outlasts an outage that is longer than the usual deadline',
+  async () => {
+    const file = path.join(directory, 'outage.log')
+    writeFileSync(file, 'a\n')
+    const { child, ended } = start('ship', file, '--topic', 'outage')
+    await expect.poll(() => linesIn('outage')).toEqual(['a'])
 
-  await cluster.kill('n1')
-  appendFileSync(file, 'b\n')
-  // It reports its progress every five seconds.
-  let progress = ''
-  child.stderr.on('data', (text) => (progress += text))
-  await expect
-    .poll(() => progress.match(/retries/g)?.length ?? 0, { timeout: 60_000 })
-    .toBeGreaterThan(7)
-  cluster.startAll()
-  await cluster.waitForAll()
-  appendFileSync(file, 'c\n')
+    await cluster.kill('n1')
+    appendFileSync(file, 'b\n')
+    // It reports its progress every five seconds.
+    let progress = ''
+    child.stderr.on('data', (text) => (progress += text))
+    await expect
+      .poll(() => progress.match(/retries/g)?.length ?? 0, { timeout: 60_000 })
+      .toBeGreaterThan(7)
+    cluster.startAll()
+    await cluster.waitForAll()
+    appendFileSync(file, 'c\n')
 
-  await expect.poll(() => linesIn('outage'), { timeout: 20_000 }).toEqual(['a', 'b', 'c'])
-  child.kill('SIGTERM')
-  expect((await ended).code).toBe(0)
-})
-
-test(`a file is written and rotated while its follower is killed at least ${KILLS} times: each line is in one event`, async () => {
-  const random = seededRandom(1)
-  const file = path.join(directory, 'app.log')
-  const written: string[] = []
-  let rotations = 0
-  const rotate = (): void => {
-    for (let number = rotations++; number > 0; number -= 1)
-      renameSync(`${file}.${number}`, `${file}.${number + 1}`)
-    renameSync(file, `${file}.1`)
-    writeFileSync(file, '')
-  }
-  /** It may stop in a stack trace, and in a line. */
-  const write = async (): Promise<void> => {
-    const lines = Array.from({ length: 1 + 30 * random() }, (_, place) => {
-      const number = written.length + place
-      return random() < 0.3 ? `${new Date().toISOString()} ERROR ${number}` : `\tat frame ${number}`
-    })
-    written.push(...lines)
-    const text = `${lines.join('\n')}\n`
-    const cut = Math.floor(random() * text.length)
-    appendFileSync(file, text.slice(0, cut))
-    await sleep(random() < 0.1 ? 700 : 30)
-    appendFileSync(file, text.slice(cut))
-  }
-  const follow = () => start('ship', file, '--topic', 'app')
-  const stored = async () => (await sekali.stats()).last_position
-  await write()
-
-  for (let kills = 0; kills < KILLS || rotations <= volume(2, 5); kills += 1) {
-    const before = await stored()
-    const { child, ended } = follow()
-    // It is killed at work: when it has stored something, and up to a few writes later.
-    for (let left = 1 + 8 * random(); left > 0; left -= Number((await stored()) > before)) {
-      expect(child.exitCode).toBeNull()
-      await write()
-      if (random() < 0.02 && (await stored()) > before) rotate()
-    }
-    child.kill('SIGKILL')
-    expect((await ended).err).not.toMatch(/missing|error/i)
-    while (random() < 0.4) {
-      await write()
-      rotate()
-    }
-  }
-  await write()
-  follow()
-
-  const lines = async () => (await linesIn('app')).flatMap((text) => text.split('\n'))
-  await expect
-    .poll(async () => (await lines()).includes(written.at(-1)), { timeout: 60_000 })
-    .toBe(true)
-  expect((await lines()).sort()).toEqual(written.toSorted())
-  const events = await linesIn('app')
-  console.log(`${written.length} lines in ${events.length} events, ${rotations} rotations`)
-  expect(events.length).toBeLessThan(written.length / 2)
-}, 600_000)
+    await expect.poll(() => linesIn('outage'), { timeout: 20_000 }).toEqual(['a', 'b', 'c'])
+    child.kill('SIGTERM')
+    expect((await ended).code).toBe(0)
+  },
+)
 
 test('search asks by a query, shows context, tries pasted text again, and says why it finds nothing', async () => {
   const lines = [

@@ -8,6 +8,7 @@ import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { clusterOfFile, directoryOfFile } from '../../fixture.ts'
+import { drawn } from '../../volume.ts'
 
 const SEKALI = path.join(import.meta.dirname, '../../../cluster/sekali.mjs')
 const ALL = { publish: ['ok.**'], read: ['ok.**'], work: ['ok.**'], may: ['observe'] }
@@ -96,12 +97,17 @@ test.each([
   await until(async () => expect(await linesOf(topic)).toEqual(['one', 'two']))
 })
 
-test.each([
-  ['lines', 'unauthenticated'],
-  ['lines', 'forbidden'],
-  ['ndjson', 'unauthenticated'],
-  ['ndjson', 'forbidden'],
-] as const)('publish --%s keeps what a pipe gives while it is %s', async (format, state) => {
+test.each(
+  drawn(
+    [
+      ['lines', 'unauthenticated'],
+      ['lines', 'forbidden'],
+      ['ndjson', 'unauthenticated'],
+      ['ndjson', 'forbidden'],
+    ],
+    2,
+  ),
+)('publish --%s keeps what a pipe gives while it is %s', async (format, state) => {
   const topic = `ok.${format}.${state}`
   const command = start(
     'publish',
@@ -138,7 +144,7 @@ test('publish gives up the lines of a pipe at its deadline, and names the refusa
   ])
 })
 
-test.each(['unauthenticated', 'forbidden'] as const)(
+test.each(drawn(['unauthenticated', 'forbidden'], 1))(
   'ship keeps the lines of a file that is emptied while it is %s',
   async (state) => {
     const topic = `ok.emptied.${state}`

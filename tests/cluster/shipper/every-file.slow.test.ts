@@ -9,10 +9,10 @@ import { familyOf } from '../../../cluster/shipper/files/names.ts'
 import { PatternWatch } from '../../../cluster/shipper/files/pattern-watch.ts'
 import { Shipment } from '../../../cluster/shipper/files/shipment.ts'
 import { WARNINGS } from '../../../cluster/shipper/files/warnings.ts'
-import { breachesOf, linesIn } from './accounts.ts'
-import { machine, textOf, waiting } from './shipper.ts'
 import fc from '../../properties.ts'
 import { volume } from '../../volume.ts'
+import { breachesOf, linesIn } from './accounts.ts'
+import { machine, textOf, waiting } from './shipper.ts'
 
 const day = (n: number): string => `2026-03-${10 + n}`
 

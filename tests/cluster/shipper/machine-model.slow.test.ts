@@ -9,12 +9,12 @@ import { Family } from '../../../cluster/shipper/files/family.ts'
 import { Listing } from '../../../cluster/shipper/files/listing.ts'
 import { Losses } from '../../../cluster/shipper/files/losses.ts'
 import { Destination } from '../../../cluster/shipper/lines/destination.ts'
-import { linesIn } from './accounts.ts'
-import { kill, machine, textOf, waiting } from './shipper.ts'
 import { directoryOfFile } from '../../fixture.ts'
 import fc from '../../properties.ts'
 import { codeOf } from '../../released/releases.ts'
 import { volume } from '../../volume.ts'
+import { linesIn } from './accounts.ts'
+import { kill, machine, textOf, waiting } from './shipper.ts'
 
 const released = await import(
   path.join(codeOf('36fe3db', directoryOfFile()), 'tests/cluster/shipper/shipper.ts')

@@ -9,9 +9,9 @@ import { PAYLOADS_AS_TEXT } from '../../../cluster/commands/common/payload-text.
 import { LineIds } from '../../../cluster/shipper/lines/line.ts'
 import { RECORD_LINES_MAX } from '../../../cluster/shipper/lines/records.ts'
 import { start } from '../../client/sdk/cluster.ts'
-import { idle, refusing, ship } from './shipper.ts'
 import { forget } from '../../node/capabilities/retention/tools.ts'
 import fc from '../../properties.ts'
+import { idle, refusing, ship } from './shipper.ts'
 
 let directory: string
 let file: string

@@ -10,11 +10,11 @@ import { Sightings } from '../../../cluster/shipper/files/sightings.ts'
 import { OtherIds } from '../../../cluster/shipper/lines/other-ids.ts'
 import { Records } from '../../../cluster/shipper/lines/records.ts'
 import { LineStore, Rest } from '../../../cluster/shipper/lines/stored-lines.ts'
-import * as present from './shipper.ts'
 import { directoryOfFile } from '../../fixture.ts'
 import fc from '../../properties.ts'
 import { codeOf } from '../../released/releases.ts'
-import { volume } from '../../volume.ts'
+import { drawn, volume } from '../../volume.ts'
+import * as present from './shipper.ts'
 
 const { dated, machine, waiting } = present
 const released = await import(
@@ -222,7 +222,7 @@ const PLANTS = {
     vi.spyOn(LineStore.prototype, 'restOf').mockResolvedValue(new Rest()),
 }
 
-test.each(Object.keys(PLANTS))(
+test.each(drawn(Object.keys(PLANTS), 2))(
   'the model finds the planted bug that %s',
   async (bug) => {
     const planted = PLANTS[bug]()

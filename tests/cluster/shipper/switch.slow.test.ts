@@ -5,15 +5,7 @@ import { describe, expect, test } from 'vitest'
 import { SekaliError } from '../../../client/errors.ts'
 import { Exclusions } from '../../../cluster/shipper/files/exclusions.ts'
 import { StoredLines } from '../../../cluster/shipper/lines/stored-lines.ts'
-import {
-  asOfRelease,
-  dated,
-  idle,
-  machine,
-  refusing,
-  textOf,
-  waiting,
-} from './shipper.ts'
+import { asOfRelease, dated, idle, machine, refusing, textOf, waiting } from './shipper.ts'
 
 const numbered = (length, from = 0) => Array.from({ length }, (_, n) => dated(`order ${from + n}`))
 const proxyWith =

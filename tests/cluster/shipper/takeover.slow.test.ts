@@ -4,9 +4,9 @@ import fs from 'node:fs'
 import path from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
-import { dated, machine, waiting } from './shipper.ts'
 import { directoryOfFile } from '../../fixture.ts'
 import { codeOf } from '../../released/releases.ts'
+import { dated, machine, waiting } from './shipper.ts'
 
 const released = await import(
   path.join(codeOf('5556d54', directoryOfFile()), 'tests/cluster/shipper/shipper.ts')

@@ -11,6 +11,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { clusterOfFile, directoryOfFile } from '../../fixture.ts'
 import { MONITORING } from '../../node/capabilities/operate/metrics/dashboard.ts'
 import { program, run } from '../../programs.ts'
+import { drawn } from '../../volume.ts'
 import { type Alert, Prometheus } from './prometheus.ts'
 
 const SILENCE_SECONDS = 4
@@ -122,7 +123,7 @@ test('many errors and a silent service reach a webhook, and resolve only when th
   await delivery('firing', SILENT, 'logs.quiet')
   const starts = await startsOfAlerts()
 
-  for (const [name, { begin, end }] of Object.entries(FAULTS)) {
+  for (const [name, { begin, end }] of drawn(Object.entries(FAULTS), 1)) {
     const leader = await cluster.waitForAll()
     await begin(leader)
     await holds(`up{instance="${instanceOf(leader)}"} == 0 and on () sum(up) == 2`)

@@ -6,8 +6,8 @@ import path from 'node:path'
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { MONITORING } from '../../node/capabilities/operate/metrics/dashboard.ts'
 import { startNodes } from '../../node/harness.ts'
-import { IS_FULL } from '../../volume.ts'
 import { program, run } from '../../programs.ts'
+import { IS_FULL } from '../../volume.ts'
 
 let promtool: string
 

@@ -8,9 +8,9 @@ import { promisify } from 'node:util'
 import { Agent } from 'undici'
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { hashToken } from '../../../node/front/access/access.ts'
+import { ROOT } from '../../docs/pages.ts'
 import { clusterOfFile, directoryOfFile } from '../../fixture.ts'
 import { bundle, type Issued, Pki, presented } from '../../pki.ts'
-import { ROOT } from '../../docs/pages.ts'
 
 const WAIT = { timeout: 30_000 }
 const run = promisify(execFile)

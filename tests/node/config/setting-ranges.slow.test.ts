@@ -7,7 +7,7 @@ import { LIMITS } from '../../../node/config/limits.ts'
 import { variableOf } from '../../../node/config/variables.ts'
 import { committed } from '../../cluster/load.ts'
 import { test } from '../../fixture.ts'
-import { IS_FULL } from '../../volume.ts'
+import { drawn, IS_FULL } from '../../volume.ts'
 
 const MIB = 1024 * 1024
 const RANGES = {
@@ -51,17 +51,22 @@ test.for(Object.entries(RANGES).flatMap(([name, ends]) => ends.map((value) => [n
 )
 
 // Many ends are refused alone, because other settings must move with them.
-test.for([
-  ['low', { ...allAt(0), PENDING_BYTES_MAX: 20 * MIB, PUBLISH_DEADLINE_MS: 80 }],
-  [
-    'high',
-    {
-      ...allAt(1),
-      ...{ BODY_BYTES_MAX: 25 * MIB, EVENT_BYTES_MAX: 25 * MIB, SUBSCRIBERS_MAX: 999_999 },
-      ...{ HEARTBEAT_MS: 7_500, ELECTION_TIMEOUT_MS: 75_000, READY_GRACE_MS: 599_999 },
-    },
-  ],
-])('all settings as %s as their relations allow', ([, env], { newCluster }) =>
+test.for(
+  drawn(
+    [
+      ['low', { ...allAt(0), PENDING_BYTES_MAX: 20 * MIB, PUBLISH_DEADLINE_MS: 80 }],
+      [
+        'high',
+        {
+          ...allAt(1),
+          ...{ BODY_BYTES_MAX: 25 * MIB, EVENT_BYTES_MAX: 25 * MIB, SUBSCRIBERS_MAX: 999_999 },
+          ...{ HEARTBEAT_MS: 7_500, ELECTION_TIMEOUT_MS: 75_000, READY_GRACE_MS: 599_999 },
+        },
+      ],
+    ],
+    1,
+  ),
+)('all settings as %s as their relations allow', ([, env], { newCluster }) =>
   expectStart(newCluster, env),
 )
 

@@ -7,8 +7,8 @@ import fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { FRAME } from '../../../client/contract/files/backup.ts'
-import { writeOldData } from '../legacy/first-release/old-data.ts'
 import { ARCHIVES, expectedOf, unpack } from '../../released/releases.ts'
+import { writeOldData } from '../legacy/first-release/old-data.ts'
 import { EVENTS, EVENTS_OF_BACKUP, FOREIGN } from './states.ts'
 
 const BASE = fs.mkdtempSync(path.join(fs.existsSync('/dev/shm') ? '/dev/shm' : tmpdir(), 'sekali-'))

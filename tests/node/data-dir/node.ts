@@ -20,7 +20,7 @@ const ENV = {
 
 export async function nodeOf() {
   // Imported late, because steps.ts must first replace the functions of the file system.
-  const load = (file: string) => import(path.join(import.meta.dirname, '../../../..', file))
+  const load = (file: string) => import(path.join(import.meta.dirname, '../../..', file))
   const { startNode } = await load('node/node.ts')
   const { readConfig } = await load('node/config/config.ts')
   const { exitCodeOf } = await load('node/exit-codes.ts')

@@ -1,5 +1,5 @@
 // The plans for all combinations of entries, and their execution on a file system that only takes notes.
-// tests/heavy/node/data-dir starts real nodes on chosen combinations.
+// starts.slow.test.ts starts real nodes on chosen combinations.
 
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'

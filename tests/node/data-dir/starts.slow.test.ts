@@ -9,14 +9,20 @@ import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
+import { drawn } from '../../volume.ts'
+import { STATES } from './states.ts'
 
 const ALL_STARTS_MS_MAX = 1_800_000
 const here = (name: string) => path.join(import.meta.dirname, name)
 
 test('each start has its outcome', { timeout: ALL_STARTS_MS_MAX }, async ({ signal }) => {
-  const { stdout } = await promisify(execFile)(process.execPath, [here('run-starts.ts')], {
+  const outcomes = readFileSync(here('outcomes.txt'), 'utf8').trimEnd().split('\n')
+  const pattern = `^(?:${drawn(STATES, 10).map(RegExp.escape).join('|')})$`
+
+  const { stdout } = await promisify(execFile)(process.execPath, [here('run-starts.ts'), pattern], {
     signal,
   })
 
-  expect(stdout).toBe(readFileSync(here('outcomes.txt'), 'utf8'))
+  expect(outcomes).toHaveLength(STATES.length)
+  expect(stdout.trimEnd().split('\n')).toEqual(drawn(outcomes, 10))
 })

@@ -1,7 +1,7 @@
 // Watches the steps in which a node changes DATA_DIR. It wraps Node.js's own functions, so it sees any
 // checkout, and code that goes around an injected file system. Import it before the node's code.
 //
-// Writes within the log and the store are no steps: tests/tools/faults/failed-writes has those.
+// Writes within the log and the store are no steps: tests/damage/failed-writes has those.
 
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'

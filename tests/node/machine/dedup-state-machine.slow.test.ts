@@ -10,10 +10,7 @@ import { DedupStateMachine } from '../../../node/machine/dedup-state-machine.ts'
 import { scanDigest } from './events/digest-scan.ts'
 import { contentsOf, JournalStore } from './events/journal-store.ts'
 import { logOf } from './events/logs.ts'
-import {
-  type StoreWorld,
-  stateMachineContract,
-} from './events/state-machine-contract.ts'
+import { type StoreWorld, stateMachineContract } from './events/state-machine-contract.ts'
 
 stateMachineContract('in memory', async (): Promise<StoreWorld> => {
   const store = new JournalStore()

@@ -5,15 +5,8 @@ import { describe, expect, test } from 'vitest'
 import { NewerFormatError } from '../../../raft/log/errors.ts'
 import { preamble } from '../../../raft/log/segment.ts'
 import { LogDamageError, type LogWrite } from '../../../raft/ports.ts'
-import {
-  changed,
-  contentEnd,
-  type Image,
-  record,
-  start,
-  without,
-} from './images.ts'
 import { checkpointAt, entries, entry, NOTHING, seededRandom } from '../log-contract.ts'
+import { changed, contentEnd, type Image, record, start, without } from './images.ts'
 
 const SECTOR_BYTES = 512
 

@@ -8,9 +8,9 @@ import { ERASING_FILE } from '../../../raft/log/erase.ts'
 import type { LogOnDisk } from '../../../raft/log/log-on-disk.ts'
 import { readAll } from '../../../raft/log/read-run.ts'
 import { LogDamageError } from '../../../raft/ports.ts'
+import { checkpointAt, NOTHING, seededRandom } from '../log-contract.ts'
 import { HeldReads } from './crashing-files.ts'
 import { type DiskWorld, diskWorld } from './disk-world.ts'
-import { checkpointAt, NOTHING, seededRandom } from '../log-contract.ts'
 
 let world: DiskWorld
 

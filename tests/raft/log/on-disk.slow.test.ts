@@ -7,8 +7,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { type FileSystem, filesOf, type LogFile, realFiles } from '../../../raft/log/files.ts'
 import type { LogOnDisk } from '../../../raft/log/log-on-disk.ts'
 import { LogDamageError } from '../../../raft/ports.ts'
-import { HeldReads } from './crashing-files.ts'
-import { type DiskWorld, diskWorld } from './disk-world.ts'
+import { volume } from '../../volume.ts'
 import {
   checkpointAt,
   entries,
@@ -17,8 +16,10 @@ import {
   NOTHING,
   seededRandom,
 } from '../log-contract.ts'
+import { HeldReads } from './crashing-files.ts'
+import { type DiskWorld, diskWorld } from './disk-world.ts'
 
-logContract('the log on disk', diskWorld, 100)
+logContract('the log on disk', diskWorld, volume(40, 100))
 
 const KIB = 1024
 

@@ -4,9 +4,9 @@
 import { describe, expect, test } from 'vitest'
 import { CACHE_WATCH_MS } from '../../../../client/contract/api/cache.ts'
 import { CacheMachine } from '../../../../node/capabilities/cache/cache-machine.ts'
+import type { TestNode } from '../../../node/harness.ts'
 import { start } from '../cluster.ts'
 import type { World } from '../world.ts'
-import type { TestNode } from '../../../node/harness.ts'
 
 /** Calls back for each request to the cache from now on, but for those that only watch. */
 function onRequest(nodes: readonly TestNode[], seen: () => void): void {

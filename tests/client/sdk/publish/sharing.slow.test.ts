@@ -5,16 +5,8 @@ import { describe, expect, test } from 'vitest'
 import { PublishError, type Published } from '../../../../client/sdk/base/outcome.ts'
 import type { HttpAnswer, HttpRequest } from '../../../../client/sdk/platform/transport.ts'
 import type { Sekali } from '../../../../client/sekali.ts'
-import {
-  A,
-  B,
-  type Behaviour,
-  eventNumber,
-  events,
-  problem,
-  World,
-} from '../world.ts'
 import fc from '../../../properties.ts'
+import { A, B, type Behaviour, eventNumber, events, problem, World } from '../world.ts'
 
 /** A client of one node that answers when the test lets it. */
 function held() {

@@ -3,14 +3,7 @@
 import { Webhook } from 'standardwebhooks'
 import { describe, expect, test } from 'vitest'
 import { PushError, type PushOptions } from '../../../../client/index.ts'
-import {
-  deadOf,
-  groupOf,
-  openScene,
-  publish,
-  type Scene,
-  throughApp,
-} from '../work/work-scene.ts'
+import { deadOf, groupOf, openScene, publish, type Scene, throughApp } from '../work/work-scene.ts'
 import { A, B, problem } from '../world.ts'
 
 const SECRET = `whsec_${btoa('0123456789abcdef0123456789abcdef')}`

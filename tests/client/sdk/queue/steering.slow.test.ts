@@ -4,9 +4,9 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { GiveUp } from '../../../../client/index.ts'
-import { problem } from '../world.ts'
 import { jobsOf } from '../../../node/capabilities/queue/jobs.ts'
 import { openJobs } from '../job-scene.ts'
+import { problem } from '../world.ts'
 
 const LATER = { delay_sec: 3_600 }
 const refuse = () => Promise.reject(Object.assign(new Error('connect'), { code: 'ECONNREFUSED' }))

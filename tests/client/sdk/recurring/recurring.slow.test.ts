@@ -2,8 +2,8 @@
 
 import { expect, onTestFinished, test } from 'vitest'
 import { z } from 'zod'
-import { problem } from '../world.ts'
 import { openJobs } from '../job-scene.ts'
+import { problem } from '../world.ts'
 
 const MINUTE_MS = 60_000
 const CHECKPOINTS = 'sekali-recurring.orders.tick'

@@ -6,8 +6,8 @@ import type { SekaliError } from '../../../../client/errors.ts'
 import type { HttpAnswer, HttpRequest } from '../../../../client/sdk/platform/transport.ts'
 import { Sekali } from '../../../../client/sekali.ts'
 import { createApiServer } from '../../../../node/front/http/server.ts'
-import { World } from '../world.ts'
 import { startNode, type TestNode } from '../../../node/harness.ts'
+import { World } from '../world.ts'
 
 async function startShards(places: Record<string, number> = {}) {
   const nodes: TestNode[] = []

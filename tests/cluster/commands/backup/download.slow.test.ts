@@ -2,6 +2,8 @@
 
 import { expect, test, vi } from 'vitest'
 import { FRAME, type Frame } from '../../../../client/contract/files/backup.ts'
+import { restored } from '../../../node/data-dir/restore/tools.ts'
+import type { TestNode } from '../../../node/harness.ts'
 import {
   backup,
   expire,
@@ -15,8 +17,6 @@ import {
   shown,
   through,
 } from './tools.ts'
-import { restored } from '../../../node/data-dir/restore/tools.ts'
-import type { TestNode } from '../../../node/harness.ts'
 
 /** Each chunk has one stored value. `before` runs before the node reads one. */
 function inSmallChunks({ replica, machine }: TestNode, before?: (after: number) => Promise<void>) {

@@ -7,6 +7,7 @@ import { crc32 } from 'node:zlib'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { FRAME, sealFrame } from '../../../../client/contract/files/backup.ts'
 import { listBackups } from '../../../../cluster/commands/backup/list.ts'
+import { restored } from '../../../node/data-dir/restore/tools.ts'
 import {
   backup,
   backupOfFormat1,
@@ -22,7 +23,6 @@ import {
   shown,
   through,
 } from './tools.ts'
-import { restored } from '../../../node/data-dir/restore/tools.ts'
 
 /** Backups at the positions 2, 3 and 5. */
 async function threeBackups() {

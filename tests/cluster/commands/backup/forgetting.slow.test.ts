@@ -6,6 +6,9 @@ import {
   RetentionMachine,
   type StandingRule,
 } from '../../../../node/capabilities/retention/retention-machine.ts'
+import { pass, rulesOf } from '../../../node/capabilities/retention/tools.ts'
+import { restored } from '../../../node/data-dir/restore/tools.ts'
+import type { TestNode } from '../../../node/harness.ts'
 import {
   ask,
   backup,
@@ -21,9 +24,6 @@ import {
   servedNode,
   shown,
 } from './tools.ts'
-import { pass, rulesOf } from '../../../node/capabilities/retention/tools.ts'
-import { restored } from '../../../node/data-dir/restore/tools.ts'
-import type { TestNode } from '../../../node/harness.ts'
 
 test('a backup has no content that is forgotten, though the purge has not begun', async () => {
   const [node, folder] = [await servedNode(), newFolder()]

@@ -2,6 +2,8 @@
 
 import { mkdirSync } from 'node:fs'
 import { expect, test, vi } from 'vitest'
+import { restored } from '../../../node/data-dir/restore/tools.ts'
+import { turnsUntil } from '../../../node/harness.ts'
 import {
   backup,
   backupOfFormat1,
@@ -16,8 +18,6 @@ import {
   servedNodes,
   shown,
 } from './tools.ts'
-import { restored } from '../../../node/data-dir/restore/tools.ts'
-import { turnsUntil } from '../../../node/harness.ts'
 
 const REFUSAL = 'begin a new folder'
 

@@ -2,18 +2,9 @@
 
 import { expect, test } from 'vitest'
 import type { MembersOp } from '../../../../node/capabilities/members/index.ts'
-import {
-  ask,
-  backup,
-  filesIn,
-  newFolder,
-  publish,
-  served,
-  servedNodes,
-  shown,
-} from './tools.ts'
 import { restored } from '../../../node/data-dir/restore/tools.ts'
 import { startNodes, type TestNode } from '../../../node/harness.ts'
+import { ask, backup, filesIn, newFolder, publish, served, servedNodes, shown } from './tools.ts'
 
 const known = { n1: 'http://old-1:9001', n2: 'http://old-2:9001' }
 

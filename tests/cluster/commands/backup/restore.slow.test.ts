@@ -4,8 +4,8 @@ import { expect, test } from 'vitest'
 import { Sekali } from '../../../../client/sekali.ts'
 import { NodeClient } from '../../../../cluster/commands/common/node-client.ts'
 import { startCluster, type TestCluster } from '../../../../cluster/testing.ts'
-import { backup as backupOf, newFolder } from './tools.ts'
 import { compare } from '../../load.ts'
+import { backup as backupOf, newFolder } from './tools.ts'
 
 const LOCK = { resource: 'r', client_id: 'c', ttl_ms: 600_000 }
 const WORK = { topic: 'a', group: 'g' }

@@ -5,6 +5,7 @@ import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test } from 'vitest'
 import { folderOf } from '../../../../cluster/commands/backup/layout.ts'
+import { restored } from '../../../node/data-dir/restore/tools.ts'
 import {
   backup,
   backupOfFormat1,
@@ -15,7 +16,6 @@ import {
   servedNode,
   shown,
 } from './tools.ts'
-import { restored } from '../../../node/data-dir/restore/tools.ts'
 
 const COMMAND = path.join(import.meta.dirname, '../../../../cluster/commands/backup.ts')
 const [ZERO, ONE] = [0, 1].map((number) => ({ number, of: 2 })) as [Shard, Shard]

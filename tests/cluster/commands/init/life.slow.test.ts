@@ -7,10 +7,10 @@ import { createServer } from 'node:net'
 import { connect } from 'node:tls'
 import { expect, onTestFinished } from 'vitest'
 import { Sekali } from '../../../../client/sekali.ts'
-import { test } from '../../../fixture.ts'
-import { hostOf, Machines } from '../../../machines/machines.ts'
 import { isShown } from '../../../docs/doc-shell.ts'
 import { commandsOf, pages } from '../../../docs/pages.ts'
+import { test } from '../../../fixture.ts'
+import { hostOf, Machines } from '../../../machines/machines.ts'
 
 const COMMANDS_MAX = 12
 const AS_OPERATOR = '. production/operator.env\n'

@@ -1,4 +1,4 @@
-// What `sekali queue` says when a change stops early. tests/processes has the command as a whole.
+// What `sekali queue` says when a change stops early. command.slow.test.ts has the command as a whole.
 
 import { expect, test } from 'vitest'
 import { retry } from '../../../../cluster/commands/queue/steer.ts'

@@ -14,12 +14,10 @@ import { leasePorts } from '../../../../cluster/local/ports.ts'
 import { runDriver } from '../../../../cluster/verify/bench/driver-run.ts'
 import type { Report, Run } from '../../../../cluster/verify/bench/results.ts'
 import { driver as nats } from '../../../tools/nats/driver.mjs'
-import { IS_FULL } from '../../../volume.ts'
+import { IS_FULL, volume } from '../../../volume.ts'
 
 const BENCH = path.join(import.meta.dirname, '../../../../cluster/commands/bench.ts')
-const STUB_DRIVER = path.join(
-  import.meta.dirname, 'stub-driver.mjs',
-)
+const STUB_DRIVER = path.join(import.meta.dirname, 'stub-driver.mjs')
 const FORGETFUL_NODE = path.join(import.meta.dirname, 'forgetful-node.ts')
 const { basePort: BASE_PORT } = await leasePorts()
 const run = promisify(execFile)
@@ -47,20 +45,32 @@ test('measures, checks every acknowledgement, compares with another system, and 
   const file = path.join(directory, 'bench.json')
 
   const { code, text } = await bench(
-    ...['--mode', 'batch,failover', '--kills', '1', '--against', STUB_DRIVER, '--json', file],
+    ...[
+      '--mode',
+      volume('batch', 'batch,failover'),
+      '--kills',
+      '1',
+      '--against',
+      STUB_DRIVER,
+      '--json',
+      file,
+    ],
   )
 
   expect(text).toMatch(/acknowledged events: each is stored once on every node, as it was sent/)
   expect(text).toMatch(/^batch: [\d.]+ × stub \(/m)
   expect(text).toMatch(/^batch 1 \(stub\): /m)
-  expect(text).toMatch(/^failover SIGKILL: failed publishes +0 +0 +0$/m)
+  if (IS_FULL) expect(text).toMatch(/^failover SIGKILL: failed publishes +0 +0 +0$/m)
   expect(code).toBe(0)
   const { ok, runs } = JSON.parse(readFileSync(file, 'utf8')) as Report
   expect(ok).toBe(true)
   expect(runs.map(({ mode, by, promise, proved }) => ({ mode, by, promise, proved }))).toEqual([
     { mode: 'batch', by: 'sekali', promise: 'fsynced by a majority', proved: true },
     { mode: 'batch', by: 'stub', promise: 'in memory', proved: false },
-    { mode: 'failover', by: 'sekali', promise: 'fsynced by a majority', proved: true },
+    ...volume(
+      [],
+      [{ mode: 'failover', by: 'sekali', promise: 'fsynced by a majority', proved: true }],
+    ),
   ])
   for (const { faults, distinct } of runs) {
     expect(faults).toEqual([])

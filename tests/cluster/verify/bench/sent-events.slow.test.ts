@@ -2,11 +2,7 @@
 // the one that was sent.
 
 import { describe, expect, test } from 'vitest'
-import {
-  type Event,
-  eventSchema,
-  type StoredEvent,
-} from '../../../../client/contract/api/event.ts'
+import { type Event, eventSchema, type StoredEvent } from '../../../../client/contract/api/event.ts'
 import { SentEvents } from '../../../../cluster/verify/bench/sent-events.ts'
 
 const ROUND = 20_000

@@ -6,6 +6,7 @@ import { expect, test } from 'vitest'
 import { directoryOfFile } from '../../../fixture.ts'
 import { MONITORING } from '../../../node/capabilities/operate/metrics/dashboard.ts'
 import { program, run } from '../../../programs.ts'
+import { drawn } from '../../../volume.ts'
 import { INCIDENTS } from './incidents.ts'
 
 /** In minutes. */
@@ -60,7 +61,7 @@ function live(alert, tamper = (text) => text) {
   return run(program('promtool', 'prometheus'), ['test', 'rules', 'test.yml'], { cwd })
 }
 
-test.each(alerts)(
+test.each(drawn(alerts, 8))(
   '%s is silent on the healthy day, fires once in the incident, and ends',
   async (alert) => {
     expect((await live(alert)).output).toContain('SUCCESS')

@@ -3,8 +3,8 @@
 import { createHmac } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { KEYS_LOG_FORMAT } from '../../../../node/machine/formats/log-format.ts'
-import { send } from '../retention/tools.ts'
 import { startNode, startNodes, type TestNode, turnsUntil } from '../../harness.ts'
+import { send } from '../retention/tools.ts'
 import { hooksOf, SECRET } from './inbox.ts'
 
 /** `attempt` is 0 for the first delivery. */

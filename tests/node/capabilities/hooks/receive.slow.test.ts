@@ -7,8 +7,8 @@ import { describe, expect, test, vi } from 'vitest'
 import { readClients } from '../../../../client/contract/files/clients-file.ts'
 import { readHooks } from '../../../../client/contract/files/hooks-file.ts'
 import { SekaliError } from '../../../../client/errors.ts'
-import { forget } from '../retention/tools.ts'
 import { type NodeOptions, startNode, turnsUntil } from '../../harness.ts'
+import { forget } from '../retention/tools.ts'
 
 type Body = string | Buffer
 type Headers = Record<string, string>

@@ -4,6 +4,7 @@
 import { createHmac, createSign, generateKeyPairSync, hash } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
 import { HOOK_KINDS } from '../../../../client/contract/files/hooks-file.ts'
+import { drawn } from '../../../volume.ts'
 import { inboxOf, mac, SECRET } from './inbox.ts'
 
 type Request = readonly [body: string, headers: Record<string, string>, query?: string]
@@ -141,6 +142,7 @@ const ROWS: Record<string, Row> = {
 }
 
 const SENDERS = new Set([...HOOK_KINDS.filter((kind) => kind !== 'custom'), ...Object.keys(ROWS)])
+const WITH_LARGE_BODY = drawn([...SENDERS], 2)
 
 describe.each([...SENDERS])('%s', (kind) => {
   const { hook, lateHours, keepsTime, response = /"outcome"/, request } = ROWS[kind]!
@@ -157,7 +159,7 @@ describe.each([...SENDERS])('%s', (kind) => {
     expect([await counted(), node.warnings]).toEqual([['accepted 1', 'duplicate 1'], []])
   })
 
-  test('a delivery of 5 MB is stored', async () => {
+  test.runIf(WITH_LARGE_BODY.includes(kind))('a delivery of 5 MB is stored', async () => {
     const { post, time, counted } = await inboxOf({ kind, ...hook })
 
     await post(...request(Number(time), 0, 'x'.repeat(5_000_000)))

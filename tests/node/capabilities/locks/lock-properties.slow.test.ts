@@ -4,13 +4,9 @@ import { expect, test } from 'vitest'
 import type { LockMode } from '../../../../client/contract/api/locks.ts'
 import type { Acquire, LockOp } from '../../../../node/capabilities/locks/ops.ts'
 import { Refusal } from '../../../../node/machine/records/contract.ts'
-import {
-  brokenLockRules,
-  type SeenPlace,
-  waitsAmong,
-} from './lock-rules.ts'
-import { LockTrial } from './lock-trial.ts'
 import fc from '../../../properties.ts'
+import { brokenLockRules, type SeenPlace, waitsAmong } from './lock-rules.ts'
+import { LockTrial } from './lock-trial.ts'
 
 const client = fc.constantFrom('a', 'b', 'c', 'd')
 const resource = fc.constantFrom('x', 'y', 'z')

@@ -7,8 +7,8 @@ import { REREADING } from '../../../../node/capabilities/queue/local/sweep.ts'
 import { QueueMachine } from '../../../../node/capabilities/queue/replicated/queue-machine.ts'
 import { SKIPPING_MS_MAX } from '../../../../node/capabilities/queue/routes/routes.ts'
 import { nextTurn } from '../../../../node/front/admission/turns.ts'
+import { drawn, volume } from '../../../volume.ts'
 import { startJobs } from './jobs.ts'
-import { volume } from '../../../volume.ts'
 
 const FORGOTTEN = volume(48_000, 400_000)
 const BACKLOG = 20_000
@@ -67,13 +67,18 @@ async function start() {
   }
 }
 
-test.each([
-  ['a topic', 1, { fair: true }],
-  ['a pattern', 10_000, { fair: true }],
-  ['a pattern', 1, { order: 'source', per_key: 1_000 }],
-  ['ids', 1, { fair: true }],
-  ['ids', 10_000, { order: 'source' }],
-])(
+test.each(
+  drawn(
+    [
+      ['a topic', 1, { fair: true }],
+      ['a pattern', 10_000, { fair: true }],
+      ['a pattern', 1, { order: 'source', per_key: 1_000 }],
+      ['ids', 1, { fair: true }],
+      ['ids', 10_000, { order: 'source' }],
+    ],
+    2,
+  ),
+)(
   'after an erasure of %s, with %d sources and %o, one round drops all but the live jobs between them',
   async (kind, sources, settings) => {
     const jobs = await start()

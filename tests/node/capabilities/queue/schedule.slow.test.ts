@@ -1,8 +1,8 @@
 // Events with `run_at` or `delay_sec`: stored at once, and delivered at their time.
 
 import { beforeEach, describe, expect, test, vi } from 'vitest'
-import { jobsOf, startJobs } from './jobs.ts'
 import { startNodes } from '../../harness.ts'
+import { jobsOf, startJobs } from './jobs.ts'
 
 let jobs: ReturnType<typeof jobsOf>
 

@@ -8,11 +8,11 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from 'vitest'
 import { backup, newFolder } from '../../../cluster/commands/backup/tools.ts'
 import { until } from '../../../cluster/follow-world.ts'
+import { nodeOf } from '../../../damage/last-copy.ts'
 import { type Cluster, test } from '../../../fixture.ts'
-import { idsIn } from './tools.ts'
 import { filesWith } from '../../../unpacked.ts'
-import { IS_FULL } from '../../../volume.ts'
-import { nodeOf } from '../../../faults/last-copy.ts'
+import { drawn, IS_FULL } from '../../../volume.ts'
+import { idsIn } from './tools.ts'
 
 const SCRIPT = path.join(import.meta.dirname, '../../../../cluster/commands/forget.ts')
 const ADDRESS = 'ana@example.com'
@@ -196,7 +196,7 @@ test.runIf(IS_FULL)(
   },
 )
 
-test.for(['an ack', 'the removal of its group'])(
+test.for(drawn(['an ack', 'the removal of its group'], 1))(
   '--wait covers a late reason, and the source of a held job that %s ends after its erasure',
   async (end, { newCluster }) => {
     const cluster = await newCluster({ count: 1 })

@@ -3,6 +3,13 @@
 import { beforeEach, expect, test } from 'vitest'
 import { EVENT_STREAM } from '../../../../node/capabilities/events/follow/stream-text.ts'
 import {
+  type NodeOptions,
+  startNode,
+  startNodes,
+  type TestNode,
+  turnsUntil,
+} from '../../harness.ts'
+import {
   changeRule,
   forget,
   idsIn,
@@ -14,13 +21,6 @@ import {
   send,
   useNewestFormat,
 } from './tools.ts'
-import {
-  type NodeOptions,
-  startNode,
-  startNodes,
-  type TestNode,
-  turnsUntil,
-} from '../../harness.ts'
 
 let leader: TestNode
 let other: TestNode

@@ -1,6 +1,7 @@
 // Rules beside each other: exceptions, warnings, changes of one rule, and sizes (rule 11).
 
 import { beforeEach, describe, expect, test } from 'vitest'
+import { startNode, startNodes, type TestNode } from '../../harness.ts'
 import {
   changeRule,
   forget,
@@ -13,7 +14,6 @@ import {
   setRules,
   useNewestFormat,
 } from './tools.ts'
-import { startNode, startNodes, type TestNode } from '../../harness.ts'
 
 const MIB = 1024 * 1024
 const TEN_YEARS_SEC = 3_650 * 86_400

@@ -1,15 +1,8 @@
 // Retention in a cluster with a learner, and while its voters change.
 
 import { expect, test, vi } from 'vitest'
-import {
-  changeRule,
-  idsIn,
-  MINUTE_MS,
-  pass,
-  publish,
-  useNewestFormat,
-} from './tools.ts'
 import { startNodes, type TestNode } from '../../harness.ts'
+import { changeRule, idsIn, MINUTE_MS, pass, publish, useNewestFormat } from './tools.ts'
 
 const HOUR_MS = 60 * MINUTE_MS
 

@@ -1,4 +1,4 @@
-// A log continues only a backup of its own cluster. tests/faults/remedies.slow.test.ts runs whole rescues.
+// A log continues only a backup of its own cluster. tests/damage/remedies.slow.test.ts runs whole rescues.
 
 import { expect, test } from 'vitest'
 import { storeFromBackup } from '../../../../node/data-dir/restore/rescue-from.ts'

@@ -11,13 +11,8 @@ import type { RestoreOptions } from '../../../../node/data-dir/restore/restore.t
 import { EXIT, exitCodeOf } from '../../../../node/exit-codes.ts'
 import { encodeReport } from '../../../../node/peers/report.ts'
 import { jobsOf, startJobs } from '../../capabilities/queue/jobs.ts'
-import {
-  into,
-  newDirectory,
-  restoreIfEmpty,
-  started,
-} from './tools.ts'
 import { startNode, type TestNode, turnsUntil } from '../../harness.ts'
+import { into, newDirectory, restoreIfEmpty, started } from './tools.ts'
 
 /** So large that the events are more than one part of a backup. */
 const PAYLOAD = { text: 'x'.repeat(100) }

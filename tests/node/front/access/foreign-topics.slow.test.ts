@@ -5,10 +5,10 @@ import { expect, test } from 'vitest'
 import { readClients } from '../../../../client/contract/files/clients-file.ts'
 import { cursorText } from '../../../../client/contract/query/time-cursor.mjs'
 import { hashToken } from '../../../../node/front/access/access.ts'
-import { send } from '../../capabilities/retention/tools.ts'
-import { OPERATIONS } from '../http/openapi/world.ts'
-import { openNode } from '../../harness.ts'
 import fc from '../../../properties.ts'
+import { send } from '../../capabilities/retention/tools.ts'
+import { openNode } from '../../harness.ts'
+import { OPERATIONS } from '../http/openapi/world.ts'
 
 const VALUES = ['a', 'b', 'c', 'd']
 const RANGE = 'since=2026-01-01T00:00:00Z&until=2026-01-01T00:00:04Z'

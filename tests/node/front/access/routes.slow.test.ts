@@ -8,13 +8,8 @@ import {
   readClients,
 } from '../../../../client/contract/files/clients-file.ts'
 import { hashToken } from '../../../../node/front/access/access.ts'
-import {
-  CASES,
-  nodeWithExamples,
-  OPERATIONS,
-  send,
-} from '../http/openapi/world.ts'
 import type { TestNode } from '../../harness.ts'
+import { CASES, nodeWithExamples, OPERATIONS, send } from '../http/openapi/world.ts'
 
 const ROUTES = Object.keys(OPERATIONS)
 /** The role `forget` is the right of that name for all topics. */

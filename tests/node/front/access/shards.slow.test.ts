@@ -5,8 +5,8 @@ import { expect, test } from 'vitest'
 import { z } from 'zod'
 import type { Shard } from '../../../../client/contract/api/shards.ts'
 import { refuseMovedTopics } from '../../../../node/config/stored-places.ts'
-import { CASES, send } from '../http/openapi/world.ts'
 import { startNode, type TestNode } from '../../harness.ts'
+import { CASES, send } from '../http/openapi/world.ts'
 
 const shard: Shard = { number: 1, of: 3, places: {} }
 

@@ -10,6 +10,8 @@ import { EXIT, exitCodeOf } from '../../../../node/exit-codes.ts'
 import { convertFirstRelease } from '../../../../node/legacy/first-release/upgrade.ts'
 import { realFiles } from '../../../../raft/log/files.ts'
 import { redo } from '../../../../raft/redo.ts'
+import type { TestEntry } from '../../machine/events/logs.ts'
+import { eventAt, openMachine } from '../../machine/events/open-machine.ts'
 import {
   HARD_STATE,
   LOG_OPTIONS,
@@ -18,8 +20,6 @@ import {
   STORE_ID,
   writeOldData,
 } from './old-data.ts'
-import type { TestEntry } from '../../machine/events/logs.ts'
-import { eventAt, openMachine } from '../../machine/events/open-machine.ts'
 
 const ENTRIES: readonly TestEntry[] = [
   'noop',

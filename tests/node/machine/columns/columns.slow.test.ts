@@ -8,9 +8,10 @@ import {
   pathText,
   quote,
 } from '../../../../client/contract/query/query.mjs'
-import { comparable, InMemory } from './in-memory.ts'
 import { queries, queryText } from '../../../plain-query.ts'
 import fc from '../../../properties.ts'
+import { volume } from '../../../volume.ts'
+import { comparable, InMemory } from './in-memory.ts'
 
 const KEYS = ['k', 'n', 'k.n', '', 'é', 'data', 'fields', 'attributes', 'line', 'body', 'msg']
 KEYS.push('level', 'host', 'source', 'err', 'type', 'stack', 'line_base64')
@@ -130,7 +131,7 @@ test('for any events, columns select and count what the events do', async () => 
       }
     },
   )
-  await fc.assert(property, { numRuns: Number(process.env.SEARCH_RUNS ?? 100) })
+  await fc.assert(property, { numRuns: Number(process.env.SEARCH_RUNS ?? volume(40, 100)) })
 
   expect(Math.min(seen.sure / 2, seen.patterns * 10)).toBeGreaterThan(1_000)
   expect(seen.unsure).toBeGreaterThan(100)

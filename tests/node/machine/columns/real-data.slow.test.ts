@@ -3,8 +3,8 @@
 import { createRequire } from 'node:module'
 import { expect, test } from 'vitest'
 import { parseQuery } from '../../../../client/contract/query/query.mjs'
-import { comparable, InMemory } from './in-memory.ts'
 import { recordOf } from '../../../tools/scale/platform.ts'
+import { comparable, InMemory } from './in-memory.ts'
 
 const ALL_TIME = { sinceMs: 0, stepMs: 1e15, intervals: 1 }
 const many = (length, payloadOf) =>

@@ -1,11 +1,8 @@
 // A chunk is written before the digest of its snapshot is checked, so its damage must go with its events.
 
 import { expect, test } from 'vitest'
-import {
-  IS_DEFERRED,
-  KEY_SPACE_AT,
-  openCommand,
-} from '../../../../node/machine/formats/command.ts'
+import { IS_DEFERRED, KEY_SPACE_AT, openCommand } from '../../../../node/machine/formats/command.ts'
+import { SEED, volume } from '../../../volume.ts'
 import { ForgettingNode } from './forgetting-node.ts'
 import { contentsOf } from './journal-store.ts'
 import { logOf } from './logs.ts'
@@ -13,6 +10,8 @@ import { logOf } from './logs.ts'
 const RUN_AT = '2030-01-01T00:00:00Z'
 /** Behind the position and the size. A node stops at a version that it does not know. */
 const VERSION_AT = 10
+/** The small volume still reaches each byte. */
+const STRIDE = volume(7, 1)
 
 /** Each entry has a plain event of one topic, and a deferred event of another. */
 async function newSender() {
@@ -35,7 +34,7 @@ async function newSender() {
 async function* receiversOf(sender) {
   const offer = sender.machine.offer()
   const { data } = await sender.machine.readChunk(offer, 2, 1)
-  for (let bit = 0; bit < 8 * data.length; bit++) {
+  for (let bit = SEED % STRIDE; bit < 8 * data.length; bit += STRIDE) {
     if (bit >> 3 === VERSION_AT) continue
     const damaged = Buffer.from(data)
     damaged[bit >> 3] ^= 1 << (bit & 7)

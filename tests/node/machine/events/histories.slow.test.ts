@@ -6,18 +6,13 @@ import { UnknownVersionError } from '../../../../node/machine/formats/entry.ts'
 import type { EntryResult } from '../../../../node/machine/formats/results.ts'
 import type { PageQuery } from '../../../../node/machine/queries/types.ts'
 import type { Checkpoint, Entry } from '../../../../raft/core/types.ts'
+import fc from '../../../properties.ts'
+import { volume } from '../../../volume.ts'
 import { scanDigest } from './digest-scan.ts'
 import { contentsOf, JournalStore } from './journal-store.ts'
-import {
-  anyGroups,
-  anyLog,
-  inGroups,
-  logOf,
-  type TestEntry,
-} from './logs.ts'
+import { anyGroups, anyLog, inGroups, logOf, type TestEntry } from './logs.ts'
 import { Model, type ModelEvent } from './model.ts'
 import { eventAt } from './open-machine.ts'
-import fc from '../../../properties.ts'
 
 interface Node {
   readonly store: JournalStore
@@ -53,7 +48,7 @@ async function expectSame(a: Node, b: Node): Promise<void> {
 /** For each batch whether it survives; repeats. */
 const anyLuck = fc.array(fc.boolean(), { minLength: 1, maxLength: 11 })
 const survivor = (luck: readonly boolean[]) => (batch: number) => luck[batch % luck.length]!
-const numRuns = 150
+const numRuns = volume(50, 150)
 
 describe('the same bytes', () => {
   test('however entries are grouped', async () =>

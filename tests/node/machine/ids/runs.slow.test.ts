@@ -6,8 +6,8 @@ import { firstOf } from '../../../../node/leveldb/sorted-store.ts'
 import { CONTENT_RANGES, entryKey } from '../../../../node/machine/formats/keys.ts'
 import { extentsOf } from '../../../../node/machine/ids/runs.ts'
 import { isPack } from '../../../../node/machine/packs/pack.ts'
-import { ForgettingNode } from '../events/forgetting-node.ts'
 import fc from '../../../properties.ts'
+import { ForgettingNode } from '../events/forgetting-node.ts'
 
 const idOf = (suffix, hash = 'a') => `${hash.repeat(32)}-${suffix}`
 const records = (from, count, more = {}) =>

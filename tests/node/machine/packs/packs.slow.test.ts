@@ -13,9 +13,9 @@ import { CONTENT_RANGES, entryKey, PACKED_KEY } from '../../../../node/machine/f
 import { isPacked } from '../../../../node/machine/packs/pack.ts'
 import { Packs } from '../../../../node/machine/packs/packs.ts'
 import { ZSTD_IN_PLACE, ZSTD_IN_THREADS } from '../../../../node/machine/packs/zstd.ts'
+import { filesWith, unpacking } from '../../../unpacked.ts'
 import { ForgettingNode } from '../events/forgetting-node.ts'
 import { JournalStore } from '../events/journal-store.ts'
-import { filesWith, unpacking } from '../../../unpacked.ts'
 
 const OPTIONS = { blockPositions: 10, packedAtOnceBytes: Number.POSITIVE_INFINITY }
 /** Two groups are enough. */

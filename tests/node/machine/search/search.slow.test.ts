@@ -13,12 +13,13 @@ import { Anchors, demandOf } from '../../../../node/machine/search/anchors.ts'
 import { EventFilter } from '../../../../node/machine/search/event-filter.ts'
 import { Needle } from '../../../../node/machine/search/needle.ts'
 import { EventRanges, meets } from '../../../../node/machine/search/number-bounds.ts'
+import { plainFields, queries as plainQueries, queryText } from '../../../plain-query.ts'
+import fc from '../../../properties.ts'
+import { volume } from '../../../volume.ts'
 import { storedSegments, wrongSegments } from '../columns/wrong-segments.ts'
 import { ForgettingNode } from '../events/forgetting-node.ts'
 import { TERM } from '../events/logs.ts'
 import { plainEvent, plainMatch } from './plain-scan.ts'
-import { plainFields, queries as plainQueries, queryText } from '../../../plain-query.ts'
-import fc from '../../../properties.ts'
 
 const OPTIONS = { blockPositions: 2, spanBlocks: 10, purgeStepEvents: 32 }
 const LIMITS = { batchEventsMax: 100, eventBytesMax: 100_000, bodyBytesMax: 1_000_000 }
@@ -376,7 +377,7 @@ test('a search equals a plain scan, and columns are those of what their position
     expect(await wrongSegments(history.node.store, OPTIONS)).toEqual([])
     seen.summaries += history.node.machine.summaries().built
   })
-  await fc.assert(property, { numRuns: Number(process.env.SEARCH_RUNS ?? 60) })
+  await fc.assert(property, { numRuns: Number(process.env.SEARCH_RUNS ?? volume(25, 60)) })
 
   expect(seen.matches).toBeGreaterThan(1_000)
   expect(seen.byLanguage).toBeGreaterThan(1_000)
@@ -421,7 +422,7 @@ test('a live filter equals a plain scan, and each match is within its bounds and
       }
     }
   })
-  await fc.assert(property, { numRuns: Number(process.env.SEARCH_RUNS ?? 60) })
+  await fc.assert(property, { numRuns: Number(process.env.SEARCH_RUNS ?? volume(25, 60)) })
 
   expect(anchored).toBeGreaterThan(300)
 }, 600_000)

@@ -1,4 +1,4 @@
-// The real client in random histories (history.ts). tests/heavy has more of them.
+// The real client in random histories (history.ts). new-seeds.slow.test.ts has more of them.
 
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { runHistory } from './history.ts'

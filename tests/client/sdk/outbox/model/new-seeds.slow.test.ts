@@ -1,12 +1,11 @@
 // The model of the outbox with new seeds. A failure shows its whole history.
 
 import { expect, onTestFinished, test, vi } from 'vitest'
-import fc from '../../../../properties.ts'
-import { volume } from '../../../../volume.ts'
+import { SEED, volume } from '../../../../volume.ts'
 import { runHistory } from './history.ts'
 
 const COUNT = volume(500, 30_000)
-const FIRST = (fc.readConfigureGlobal().seed! >>> 0) * COUNT
+const FIRST = SEED * COUNT
 
 test('each event is stored or reported, and inOrder holds', { timeout: 3_600_000 }, async () => {
   // The client prints the errors of onRefused.

@@ -9,13 +9,8 @@ import { Subscribers } from '../../../../../node/capabilities/events/follow/subs
 import { EventFilter } from '../../../../../node/machine/search/event-filter.ts'
 import type { Filters } from '../../../../../node/machine/search/filters.ts'
 import { parseTopicPattern } from '../../../../../node/util/topic-pattern.ts'
-import {
-  FOUNDING_ENTRIES,
-  startNode,
-  type TestNode,
-  turnsUntil,
-} from '../../../harness.ts'
 import fc from '../../../../properties.ts'
+import { FOUNDING_ENTRIES, startNode, type TestNode, turnsUntil } from '../../../harness.ts'
 
 let node: TestNode
 

@@ -5,12 +5,7 @@ import { describe, expect, test } from 'vitest'
 import { cloudEventSchema } from '../../../../../client/contract/api/cloud-event.ts'
 import { storedEventSchema } from '../../../../../client/contract/api/event.ts'
 import { readClients } from '../../../../../client/contract/files/clients-file.ts'
-import {
-  FOUNDING_ENTRIES,
-  type Reply,
-  startNode,
-  type TestNode,
-} from '../../../harness.ts'
+import { FOUNDING_ENTRIES, type Reply, startNode, type TestNode } from '../../../harness.ts'
 
 const ONE = 'application/cloudevents+json'
 const BATCH = 'application/cloudevents-batch+json'

@@ -11,17 +11,9 @@ import type {
   Taken,
 } from '../../../../../node/capabilities/queue/replicated/ops.ts'
 import { Refusal } from '../../../../../node/machine/records/contract.ts'
-import {
-  brokenQueueRules,
-  isBegun,
-  type SeenGroup,
-  type SeenMessage,
-} from './queue-rules.ts'
-import {
-  QueueTrial,
-  TIME_IS_OVER_MS,
-} from './queue-trial.ts'
 import fc from '../../../../properties.ts'
+import { brokenQueueRules, isBegun, type SeenGroup, type SeenMessage } from './queue-rules.ts'
+import { QueueTrial, TIME_IS_OVER_MS } from './queue-trial.ts'
 
 const TTL_MS = 10_000
 const LONGEST_RETRY_MS = 5_000

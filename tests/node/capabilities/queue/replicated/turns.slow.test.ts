@@ -3,11 +3,8 @@
 
 import { expect, test } from 'vitest'
 import { keyingOf } from '../../../../../node/capabilities/queue/replicated/keys.ts'
-import {
-  QueueTrial,
-  TIME_IS_OVER_MS,
-} from './queue-trial.ts'
 import fc from '../../../../properties.ts'
+import { QueueTrial, TIME_IS_OVER_MS } from './queue-trial.ts'
 
 const step = fc.oneof(
   fc.record({

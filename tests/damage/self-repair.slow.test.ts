@@ -19,6 +19,7 @@ import { nodeProgram } from '../../cluster/local/node-program.ts'
 import { backup as saveBackup } from '../cluster/commands/backup/tools.ts'
 import { until } from '../cluster/follow-world.ts'
 import { clusterOfFile, directoryOfFile, SHORT_LOG, test } from '../fixture.ts'
+import { drawn, IS_FULL } from '../volume.ts'
 
 const EVENTS = 30
 
@@ -155,7 +156,7 @@ const contentOf = (folder: string) =>
       .map((name) => [name, hash('sha1', readFileSync(path.join(folder, part, name)))]),
   )
 
-test.each(['a damaged event that waits for the purge', 'a log that lost its end'])(
+test.each(drawn(['a damaged event that waits for the purge', 'a log that lost its end'], 1))(
   '%s: RESCUE=on saves the new events, and changes no file',
   async (harm) => {
     const first = await copy()
@@ -288,26 +289,29 @@ test('a last copy that was given up under an outdated PEERS is rescued, not forg
   await expectWhole(await run('given-up', { RESTORE_FROM: backup }))
 })
 
-test('a member that reaches nobody is live and not ready, also while it waits to restore', async () => {
-  const backup = path.join(root, 'backup')
-  const node = await copy()
-  await node.cluster.up()
-  await saveBackup(node, backup)
-  const ops = `http://127.0.0.1:${PORT + 5}`
-  const status = (route: string) =>
-    fetch(ops + route).then(
-      ({ status }) => status,
-      () => null,
-    )
+test.runIf(IS_FULL)(
+  'a member that reaches nobody is live and not ready, also while it waits to restore',
+  async () => {
+    const backup = path.join(root, 'backup')
+    const node = await copy()
+    await node.cluster.up()
+    await saveBackup(node, backup)
+    const ops = `http://127.0.0.1:${PORT + 5}`
+    const status = (route: string) =>
+      fetch(ops + route).then(
+        ({ status }) => status,
+        () => null,
+      )
 
-  for (const [name, more] of Object.entries({ new: {}, restoring: { RESTORE_FROM: backup } })) {
-    const env = { OPS_PORT: `${PORT + 5}`, ...more }
-    const alone = await newCluster({ env, isStarted: false })
-    alone.start('n1')
-    if (name === 'new') await until('it listens', async () => (await status('/metrics')) === 200)
-    else await until('it is live', async () => (await status('/livez')) === 200)
+    for (const [name, more] of Object.entries({ new: {}, restoring: { RESTORE_FROM: backup } })) {
+      const env = { OPS_PORT: `${PORT + 5}`, ...more }
+      const alone = await newCluster({ env, isStarted: false })
+      alone.start('n1')
+      if (name === 'new') await until('it listens', async () => (await status('/metrics')) === 200)
+      else await until('it is live', async () => (await status('/livez')) === 200)
 
-    expect([await status('/livez'), await status('/readyz')]).toEqual([200, 503])
-    await alone.kill('n1', 'SIGKILL')
-  }
-})
+      expect([await status('/livez'), await status('/readyz')]).toEqual([200, 503])
+      await alone.kill('n1', 'SIGKILL')
+    }
+  },
+)

@@ -6,16 +6,12 @@ import { existsSync, readFileSync, rmSync } from 'node:fs'
 import path from 'node:path'
 import { Sekali } from '../../client/index.ts'
 import type { NodeExit } from '../../cluster/local/exits.ts'
-import {
-  addMember,
-  membersOf,
-  removeMember,
-  untilSettled,
-} from '../../cluster/local/membership.ts'
+import { addMember, membersOf, removeMember, untilSettled } from '../../cluster/local/membership.ts'
 import type { NodeEnv } from '../../cluster/local/processes.ts'
 import { startCluster } from '../../cluster/testing.ts'
 import { type Cluster, test } from '../fixture.ts'
 import { unpack } from '../released/releases.ts'
+import { nodeWithShortFormatWait } from '../short-format-wait.ts'
 import { IS_FULL, volume } from '../volume.ts'
 import { SteadyLoad } from './steady-load.ts'
 
@@ -46,15 +42,14 @@ async function run(...words: string[]): Promise<{ code: number; text: string }> 
 
 const event = (event_id: string) => ({ topic: 'members', event_id })
 
-// Side by side, because released data waits a minute before its log format is raised.
-test.concurrent('1 → 3 → 5 → 3, then every machine is replaced, and no publish fails', async ({
+test('1 → 3 → 5 → 3, then every machine is replaced, and no publish fails', async ({
   expect,
   directory,
   newCluster,
   teardown,
 }) => {
   unpack(RELEASE, 'store', directory)
-  const cluster = await newCluster({ count: 1, data: directory })
+  const cluster = await newCluster({ count: 1, data: directory, entry: nodeWithShortFormatWait() })
   const sekali = cluster.client()
   const storedAt = async (id: string) =>
     (await (await fetch(`${cluster.url(id)}/stats?consistency=linearizable`)).json())
@@ -109,58 +104,56 @@ test.concurrent('1 → 3 → 5 → 3, then every machine is replaced, and no pub
   expect(await again).toMatchObject({ code: 4 })
 })
 
-test.concurrent('`start` grows the data of one node, and remembers who was removed', async ({
-  expect,
-  directory,
-  ports,
-  teardown,
-}) => {
-  unpack(RELEASE, 'store', directory)
-  const { basePort } = ports
-  const common = ['--data', directory, '--base-port', String(basePort)]
-  const start = (...more: string[]) => {
-    const child = spawn(process.execPath, [
-      path.join(ROOT, 'cluster', 'commands', 'start.ts'),
-      ...common,
-      ...more,
-    ])
-    const ended = once(child, 'close')
-    let text = ''
-    child.stdout.on('data', (data) => (text += data))
-    const stop = async () => void (child.kill() && (await ended))
-    teardown.add(stop)
-    return { stop, says: (part: string) => expect.poll(() => text, PATIENTLY).toContain(part) }
-  }
-  const urlOf = (number: number) => `http://127.0.0.1:${basePort + number - 1}`
-  const publishAt = (number: number) => {
-    const sekali = new Sekali({ nodes: urlOf(number) })
-    return sekali.publish(event('kept')).finally(() => sekali.close())
-  }
+test.runIf(IS_FULL)(
+  '`start` grows the data of one node, and remembers who was removed',
+  async ({ expect, directory, ports, teardown }) => {
+    unpack(RELEASE, 'store', directory)
+    const { basePort } = ports
+    const common = ['--data', directory, '--base-port', String(basePort)]
+    const start = (...more: string[]) => {
+      const child = spawn(process.execPath, [
+        path.join(ROOT, 'cluster', 'commands', 'start.ts'),
+        ...common,
+        ...more,
+      ])
+      const ended = once(child, 'close')
+      let text = ''
+      child.stdout.on('data', (data) => (text += data))
+      const stop = async () => void (child.kill() && (await ended))
+      teardown.add(stop)
+      return { stop, says: (part: string) => expect.poll(() => text, PATIENTLY).toContain(part) }
+    }
+    const urlOf = (number: number) => `http://127.0.0.1:${basePort + number - 1}`
+    const publishAt = (number: number) => {
+      const sekali = new Sekali({ nodes: urlOf(number) })
+      return sekali.publish(event('kept')).finally(() => sekali.close())
+    }
 
-  const one = start('--nodes', '1')
-  await one.says('n1 leads')
-  const first = await publishAt(1)
-  await one.stop()
-  const three = start('--nodes', '3')
-  await three.says('The voters are now n1, n2, n3.')
-  await three.stop()
-  const five = start('--nodes', '5')
-  await five.says('The voters are now n1, n2, n3, n4, n5.')
-  for (const id of ['n1', 'n4']) {
-    expect((await fetch(`${urlOf(2)}/members/${id}`, { method: 'DELETE' })).status).toBe(200)
-    await five.says(`${id} is no member`)
-  }
-  await five.stop()
-  const fewer = await run('start', ...common, '--nodes', '1')
-  const again = start()
-  await again.says(`3 nodes: ${[2, 3, 5].map(urlOf).join('  ')}\n`)
+    const one = start('--nodes', '1')
+    await one.says('n1 leads')
+    const first = await publishAt(1)
+    await one.stop()
+    const three = start('--nodes', '3')
+    await three.says('The voters are now n1, n2, n3.')
+    await three.stop()
+    const five = start('--nodes', '5')
+    await five.says('The voters are now n1, n2, n3, n4, n5.')
+    for (const id of ['n1', 'n4']) {
+      expect((await fetch(`${urlOf(2)}/members/${id}`, { method: 'DELETE' })).status).toBe(200)
+      await five.says(`${id} is no member`)
+    }
+    await five.stop()
+    const fewer = await run('start', ...common, '--nodes', '1')
+    const again = start()
+    await again.says(`3 nodes: ${[2, 3, 5].map(urlOf).join('  ')}\n`)
 
-  expect(fewer).toEqual({ code: 1, text: expect.stringContaining('sekali members remove n5') })
-  expect(await publishAt(5)).toMatchObject({
-    ...{ outcome: 'duplicate', position: first.position },
-  })
-  expect(existsSync(path.join(directory, 'n1', 'state'))).toBe(true)
-})
+    expect(fewer).toEqual({ code: 1, text: expect.stringContaining('sekali members remove n5') })
+    expect(await publishAt(5)).toMatchObject({
+      ...{ outcome: 'duplicate', position: first.position },
+    })
+    expect(existsSync(path.join(directory, 'n1', 'state'))).toBe(true)
+  },
+)
 
 test('members that lose their disks come back, but never as a cluster of their own', async ({
   expect,
@@ -225,18 +218,21 @@ test.runIf(IS_FULL)(
   },
 )
 
-test('a test cluster cuts the links to nodes that were added', async ({ expect }) => {
-  await using cluster = await startCluster({ nodes: 3 })
-  const added = await cluster.add()
-  await cluster.remove('n1')
-  const leaderOfAdded = async () =>
-    ((await (await fetch(`${cluster.nodes.at(-1)}/stats`)).json()) as { leader_id: unknown })
-      .leader_id
+test.runIf(IS_FULL)(
+  'a test cluster cuts the links to nodes that were added',
+  async ({ expect }) => {
+    await using cluster = await startCluster({ nodes: 3 })
+    const added = await cluster.add()
+    await cluster.remove('n1')
+    const leaderOfAdded = async () =>
+      ((await (await fetch(`${cluster.nodes.at(-1)}/stats`)).json()) as { leader_id: unknown })
+        .leader_id
 
-  await cluster.partition(added)
-  await expect.poll(leaderOfAdded).toBeNull()
-  await cluster.heal()
+    await cluster.partition(added)
+    await expect.poll(leaderOfAdded).toBeNull()
+    await cluster.heal()
 
-  expect([added, cluster.nodes.length]).toEqual(['n4', 3])
-  expect(await leaderOfAdded()).not.toBeNull()
-})
+    expect([added, cluster.nodes.length]).toEqual(['n4', 3])
+    expect(await leaderOfAdded()).not.toBeNull()
+  },
+)

@@ -10,6 +10,7 @@ import { backup, newFolder } from '../cluster/commands/backup/tools.ts'
 import { until } from '../cluster/follow-world.ts'
 import { compare } from '../cluster/load.ts'
 import { SHORT_LOG, test } from '../fixture.ts'
+import { IS_FULL } from '../volume.ts'
 import { nodeOf } from './last-copy.ts'
 
 const ORDERS = '/events?topic=orders&consistency=linearizable'
@@ -89,74 +90,78 @@ test('a store that is older than the checkpoint is reported, and kept with its l
   await node.untilOk('/events/orders/paid')
 })
 
-test('a node with an outdated store names the fork that keeps it from rejoining, and can be rescued', async ({
-  newCluster,
-}) => {
-  const env = { ...SHORT_LOG, ELECTION_TIMEOUT_MS: '1200' }
-  const cluster = await newCluster({ env })
-  const nodes = cluster.ids.map((id) => nodeOf(cluster, id))
-  const [first, second, keeper] = nodes
-  const wholeLog = { LOG_KEEP_BYTES: '16777216' }
-  // The leader stops last. A handover would begin a term that the other history may have too.
-  const stopAll = async () => {
-    const leader = await cluster.waitForAll()
-    await Promise.all(cluster.ids.filter((id) => id !== leader).map((id) => cluster.stop(id)))
-    await cluster.stop(leader)
-  }
-  await keeper.compactLog()
-  await stopAll()
-  for (const node of nodes) snapshot(node, node === keeper ? 'state' : '')
-  for (const { id } of nodes) cluster.start(id, wholeLog)
-  await cluster.waitForAll()
-  for (const id of ['ordered', 'packed', 'sent', 'paid']) await order(keeper, id)
-  const { term } = await keeper.json('/stats')
-  await stopAll()
-  for (const node of nodes) {
-    const part = node === keeper ? 'state' : ''
-    rmSync(path.join(node.folder, part), { recursive: true })
-    renameSync(path.join(`${node.folder}.snapshot`, part), path.join(node.folder, part))
-  }
-  await until('the new history has a later term', async () => {
-    for (const { id } of [first, second]) if (cluster.pid(id) !== null) await cluster.stop(id)
-    for (const { id } of [first, second]) cluster.start(id, wholeLog)
-    await first.untilOk('/readyz')
-    return (await first.json('/stats')).term > term
-  })
-  for (let number = 0; number < 10; number++) await order(first, `later-${number}`)
-
-  for (const start of ['first start', 'restart']) {
-    cluster.start(keeper.id, wholeLog)
-
-    await until(`the ${start} shows the fork`, async () =>
-      Boolean((await keeper.json('/stats'))?.node.diverged_from),
-    )
-    expect(keeper.output()).toContain('the store is an old copy')
-    expect((await keeper.json('/readyz')).detail).toContain('When the history has forked')
-    expect((await keeper.get('/backup?consistency=local')).status).toBe(503)
-    if (start === 'first start') {
-      const { code, text } = await compare(cluster.urls)
-      expect([code, text]).toEqual([1, expect.stringMatching(/FORKED: n3 .*state\.damaged/)])
+test.runIf(IS_FULL)(
+  'a node with an outdated store names the fork that keeps it from rejoining, and can be rescued',
+  async ({ newCluster }) => {
+    const env = { ...SHORT_LOG, ELECTION_TIMEOUT_MS: '1200' }
+    const cluster = await newCluster({ env })
+    const nodes = cluster.ids.map((id) => nodeOf(cluster, id))
+    const [first, second, keeper] = nodes
+    const wholeLog = { LOG_KEEP_BYTES: '16777216' }
+    // The leader stops last. A handover would begin a term that the other history may have too.
+    const stopAll = async () => {
+      const leader = await cluster.waitForAll()
+      await Promise.all(cluster.ids.filter((id) => id !== leader).map((id) => cluster.stop(id)))
+      await cluster.stop(leader)
     }
-    await cluster.stop(keeper.id)
-  }
-  cluster.start(keeper.id, { RESCUE: 'on', RESCUE_FROM: `${keeper.state}.damaged` })
-  await keeper.untilOk('/events/orders/paid')
-  const saved = await keeper.savedAndRestored()
-  expect((await saved.request('/events/orders/paid')).status).toBe(200)
-})
+    await keeper.compactLog()
+    await stopAll()
+    for (const node of nodes) snapshot(node, node === keeper ? 'state' : '')
+    for (const { id } of nodes) cluster.start(id, wholeLog)
+    await cluster.waitForAll()
+    for (const id of ['ordered', 'packed', 'sent', 'paid']) await order(keeper, id)
+    const { term } = await keeper.json('/stats')
+    await stopAll()
+    for (const node of nodes) {
+      const part = node === keeper ? 'state' : ''
+      rmSync(path.join(node.folder, part), { recursive: true })
+      renameSync(path.join(`${node.folder}.snapshot`, part), path.join(node.folder, part))
+    }
+    await until('the new history has a later term', async () => {
+      for (const { id } of [first, second]) if (cluster.pid(id) !== null) await cluster.stop(id)
+      for (const { id } of [first, second]) cluster.start(id, wholeLog)
+      await first.untilOk('/readyz')
+      return (await first.json('/stats')).term > term
+    })
+    for (let number = 0; number < 10; number++) await order(first, `later-${number}`)
 
-test('a node that sees both peers come back empty names the remedy', async ({ cluster }) => {
-  const [first, second, survivor] = cluster.ids.map((id) => nodeOf(cluster, id))
-  await order(survivor, 'paid')
-  for (const { id, folder } of [first, second]) {
-    await cluster.kill(id, 'SIGKILL')
-    rmSync(folder, { recursive: true })
-  }
+    for (const start of ['first start', 'restart']) {
+      cluster.start(keeper.id, wholeLog)
 
-  cluster.start(first.id)
-  cluster.start(second.id)
-  await expect.poll(survivor.output).toMatch(/"level":50.*When the majority is lost/)
-})
+      await until(`the ${start} shows the fork`, async () =>
+        Boolean((await keeper.json('/stats'))?.node.diverged_from),
+      )
+      expect(keeper.output()).toContain('the store is an old copy')
+      expect((await keeper.json('/readyz')).detail).toContain('When the history has forked')
+      expect((await keeper.get('/backup?consistency=local')).status).toBe(503)
+      if (start === 'first start') {
+        const { code, text } = await compare(cluster.urls)
+        expect([code, text]).toEqual([1, expect.stringMatching(/FORKED: n3 .*state\.damaged/)])
+      }
+      await cluster.stop(keeper.id)
+    }
+    cluster.start(keeper.id, { RESCUE: 'on', RESCUE_FROM: `${keeper.state}.damaged` })
+    await keeper.untilOk('/events/orders/paid')
+    const saved = await keeper.savedAndRestored()
+    expect((await saved.request('/events/orders/paid')).status).toBe(200)
+  },
+)
+
+test.runIf(IS_FULL)(
+  'a node that sees both peers come back empty names the remedy',
+  async ({ cluster }) => {
+    const [first, second, survivor] = cluster.ids.map((id) => nodeOf(cluster, id))
+    await order(survivor, 'paid')
+    for (const { id, folder } of [first, second]) {
+      await cluster.kill(id, 'SIGKILL')
+      rmSync(folder, { recursive: true })
+    }
+
+    cluster.start(first.id)
+    cluster.start(second.id)
+    await expect.poll(survivor.output).toMatch(/"level":50.*When the majority is lost/)
+  },
+)
 
 test('the steps for all nodes begin a new history with higher tokens, and those for one keep it', async ({
   newCluster,

@@ -10,8 +10,8 @@ import { exitText } from '../../cluster/local/exits.ts'
 import { until } from '../cluster/follow-world.ts'
 import { compare, expectAllStored, Load, newId } from '../cluster/load.ts'
 import { clusterOfFile } from '../fixture.ts'
-import { volume } from '../volume.ts'
 import { program } from '../programs.ts'
+import { volume } from '../volume.ts'
 
 const COMMAND = path.join(import.meta.dirname, '../../cluster/sekali.mjs')
 const MIB = 1024 * 1024

@@ -11,9 +11,9 @@ import { flipBit, flipLastOf } from '../bit-flips.ts'
 import { compare } from '../cluster/load.ts'
 import { SHORT_LOG, test } from '../fixture.ts'
 import { Stream } from '../simulation/world/stream.ts'
-import { volume } from '../volume.ts'
+import { IS_FULL, SEED } from '../volume.ts'
 
-const FLIPS = volume(2, 100)
+const FLIPS = 100
 /** Only requests find the damage. */
 const UNSCRUBBED = { ...SHORT_LOG, SCRUB_DAYS: '0' }
 
@@ -176,57 +176,60 @@ function requestsFor(batches, kept, doomed) {
   return { probes: [...retries, ...reads, search], erasure }
 }
 
-test(`after each of ${FLIPS} random flips, every response is right or 503, and the node is repaired`, {
-  timeout: (FLIPS + 2) * 120_000,
-}, async ({ newCluster }) => {
-  const seed = Number(process.env.SEED ?? 1)
-  const random = new Stream(seed)
-  // A round of the scrubber takes 9 s.
-  const cluster = await newCluster({
-    env: { ...SHORT_LOG, SCRUB_DAYS: '0.0001' },
-    supervise: true,
-  })
-  const tally = { right: 0, refused: 0, unanswered: 0, aborts: 0 }
-  cluster.on('restarting', () => tally.aborts++)
-  const nodes = await withCompactedLogs(cluster)
-  const kept = Array.from({ length: 2_500 }, (_, n) => ({
-    ...{ topic: `shop.${n % 23}`, event_id: random.hex(24), position: n + 2 },
-    payload: { w: n % 11 === 0 ? 'needle' : 'hay' },
-  }))
-  const batches = Object.values(Object.groupBy(kept, (_, n) => Math.floor(n / 100)))
-  for (const batch of batches)
-    await nodes[0].must(
-      '/publish',
-      batch.map(({ position, ...event }) => event),
-    )
+test.runIf(IS_FULL)(
+  `after each of ${FLIPS} random flips, every response is right or 503, and the node is repaired`,
+  {
+    timeout: (FLIPS + 2) * 120_000,
+  },
+  async ({ newCluster }) => {
+    const random = new Stream(SEED)
+    // A round of the scrubber takes 9 s.
+    const cluster = await newCluster({
+      env: { ...SHORT_LOG, SCRUB_DAYS: '0.0001' },
+      supervise: true,
+    })
+    const tally = { right: 0, refused: 0, unanswered: 0, aborts: 0 }
+    cluster.on('restarting', () => tally.aborts++)
+    const nodes = await withCompactedLogs(cluster)
+    const kept = Array.from({ length: 2_500 }, (_, n) => ({
+      ...{ topic: `shop.${n % 23}`, event_id: random.hex(24), position: n + 2 },
+      payload: { w: n % 11 === 0 ? 'needle' : 'hay' },
+    }))
+    const batches = Object.values(Object.groupBy(kept, (_, n) => Math.floor(n / 100)))
+    for (const batch of batches)
+      await nodes[0].must(
+        '/publish',
+        batch.map(({ position, ...event }) => event),
+      )
 
-  for (let flip = 0; flip < FLIPS; flip++) {
-    const node = random.pick(nodes)
-    await node.must(list('topic=orders'))
-    await cluster.stop(node.id)
-    await cluster.up()
-    await node.must('/readyz')
-    const doomed = random.pick(kept)
-    const { probes, erasure } = requestsFor(batches, kept, doomed)
-    const before = { ...tally }
+    for (let flip = 0; flip < FLIPS; flip++) {
+      const node = random.pick(nodes)
+      await node.must(list('topic=orders'))
+      await cluster.stop(node.id)
+      await cluster.up()
+      await node.must('/readyz')
+      const doomed = random.pick(kept)
+      const { probes, erasure } = requestsFor(batches, kept, doomed)
+      const before = { ...tally }
 
-    flipAnywhere(node.state, random)
+      flipAnywhere(node.state, random)
 
-    for (const [route, body, check] of [...random.shuffle(probes), erasure]) {
-      const { status, text } = await node.call(route, body)
-      expect([200, 503, undefined], text).toContain(status)
-      if (status === 200) check(JSON.parse(text))
-      tally[status === 200 ? 'right' : status === 503 ? 'refused' : 'unanswered']++
+      for (const [route, body, check] of [...random.shuffle(probes), erasure]) {
+        const { status, text } = await node.call(route, body)
+        expect([200, 503, undefined], text).toContain(status)
+        if (status === 200) check(JSON.parse(text))
+        tally[status === 200 ? 'right' : status === 503 ? 'refused' : 'unanswered']++
+      }
+      await expect.poll(() => verifyTables(node.state), { interval: 200 }).toBe(true)
+      await node.must(erasure[0], erasure[1])
+      kept.splice(kept.indexOf(doomed), 1)
+      for (const [route, body, check] of probes) check(await node.must(route, body))
+      // LevelDB ends the process for some malformed blocks. Nothing else excuses a missing response.
+      if (tally.aborts === before.aborts) expect(tally.unanswered).toBe(before.unanswered)
     }
-    await expect.poll(() => verifyTables(node.state), { interval: 200 }).toBe(true)
-    await node.must(erasure[0], erasure[1])
-    kept.splice(kept.indexOf(doomed), 1)
-    for (const [route, body, check] of probes) check(await node.must(route, body))
-    // LevelDB ends the process for some malformed blocks. Nothing else excuses a missing response.
-    if (tally.aborts === before.aborts) expect(tally.unanswered).toBe(before.unanswered)
-  }
 
-  const repairs = nodes.flatMap((node) => node.output().match(/is built again/g) ?? []).length
-  console.log(`seed ${seed}: ${JSON.stringify({ flips: FLIPS, repairs, ...tally })}`)
-  expect(await compare(cluster.urls)).toMatchObject({ code: 0 })
-})
+    const repairs = nodes.flatMap((node) => node.output().match(/is built again/g) ?? []).length
+    console.log(`seed ${SEED}: ${JSON.stringify({ flips: FLIPS, repairs, ...tally })}`)
+    expect(await compare(cluster.urls)).toMatchObject({ code: 0 })
+  },
+)

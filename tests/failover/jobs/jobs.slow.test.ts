@@ -7,8 +7,8 @@ import path from 'node:path'
 import { createInterface } from 'node:readline'
 import { expect, vi } from 'vitest'
 import { backup } from '../../cluster/commands/backup/tools.ts'
+import { nodeOf } from '../../damage/last-copy.ts'
 import { SHORT_LOG, test } from '../../fixture.ts'
-import { nodeOf } from '../last-copy.ts'
 import { IS_FULL, volume } from '../../volume.ts'
 
 const JOBS = volume(3_000, 100_000)
@@ -119,7 +119,7 @@ test(
   },
 )
 
-test(
+test.runIf(IS_FULL)(
   'eight workers on three nodes share a rate of 5 a second, also across a failover',
   LONG,
   async ({ cluster, sekali }) => {

@@ -13,8 +13,9 @@ import {
   until,
 } from '../cluster/follow-world.ts'
 import { clusterOfFile } from '../fixture.ts'
+import { drawn, volume } from '../volume.ts'
 
-const EVENTS = 3_000
+const EVENTS = volume(3_000, 20_000)
 const TAIL = path.join(import.meta.dirname, '../../cluster/commands/tail.ts')
 
 const cluster = await clusterOfFile()
@@ -45,7 +46,11 @@ test('the SDK, the npm EventSource and tail have all of it, once and in order, a
   const shown = tail('orders.**', '--from-start', '--json', '--count', String(EVENTS))
   consumers.push(sdkConsumer(cluster.urls), eventSourceConsumer(cluster.urls))
 
-  await publishThroughKills(cluster, consumers, { hunted: consumers, count: EVENTS, rounds: 1 })
+  await publishThroughKills(cluster, consumers, {
+    hunted: consumers,
+    count: EVENTS,
+    rounds: volume(1, 3),
+  })
   await shown.ended
 
   for (const consumer of consumers) await expectAllOnce(consumer, EVENTS)
@@ -88,12 +93,17 @@ test('tail ends at once when it is told to, or when nobody reads it any longer',
   expect([unread.seen.code, unread.seen.errors]).toEqual([0, ''])
 })
 
-test.each([
-  [['a..b'], '--topic has an empty level'],
-  [['a', 'b'], 'there can be one TOPIC'],
-  [['--after', '1', '--from-start'], 'either --after or --from-start'],
-  [['--count', '0'], '--count must be'],
-])('tail %j is refused in one line', async (parameters, reason) => {
+test.each(
+  drawn(
+    [
+      [['a..b'], '--topic has an empty level'],
+      [['a', 'b'], 'there can be one TOPIC'],
+      [['--after', '1', '--from-start'], 'either --after or --from-start'],
+      [['--count', '0'], '--count must be'],
+    ],
+    1,
+  ),
+)('tail %j is refused in one line', async (parameters, reason) => {
   const { seen, ended } = tail(...parameters)
   await ended
 

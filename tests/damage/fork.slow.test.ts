@@ -7,6 +7,7 @@ import { until } from '../cluster/follow-world.ts'
 import { compare } from '../cluster/load.ts'
 import { SHORT_LOG, test } from '../fixture.ts'
 import { idsIn } from '../node/capabilities/retention/tools.ts'
+import { drawn } from '../volume.ts'
 import { nodeOf } from './last-copy.ts'
 
 const order = (node, event_id) => node.post('/publish', { topic: 'orders', event_id })
@@ -40,11 +41,16 @@ async function forked(newCluster, isSameTerm) {
   return { cluster, keeper, others }
 }
 
-test.for([
-  { what: 'entries of a later term', isSameTerm: false, isCompacted: false },
-  { what: 'entries of its own term', isSameTerm: true, isCompacted: false },
-  { what: 'a snapshot', isSameTerm: false, isCompacted: true },
-])(
+test.for(
+  drawn(
+    [
+      { what: 'entries of a later term', isSameTerm: false, isCompacted: false },
+      { what: 'entries of its own term', isSameTerm: true, isCompacted: false },
+      { what: 'a snapshot', isSameTerm: false, isCompacted: true },
+    ],
+    1,
+  ),
+)(
   'a node that gets $what from another history keeps its events, and says how to save them',
   async ({ isSameTerm, isCompacted }, { newCluster }) => {
     const { cluster, keeper, others } = await forked(newCluster, isSameTerm)

@@ -8,7 +8,7 @@ import type { NodeClient } from '../../cluster/commands/common/node-client.ts'
 import { committed, compare, expectAllStored, Load } from '../cluster/load.ts'
 import { test } from '../fixture.ts'
 import { ZSTD_MAGIC } from '../unpacked.ts'
-import { volume } from '../volume.ts'
+import { drawn } from '../volume.ts'
 
 const EVENTS = 3_000
 const TOPIC = 'amounts'
@@ -52,7 +52,7 @@ const STRUCK: Record<string, (leader: string, followers: string[]) => string[]> 
 
 const CASES = Object.keys(DAMAGE).flatMap((what) => Object.keys(STRUCK).map((who) => [what, who]))
 
-test.for(volume([CASES[0], CASES.at(-1)], CASES))('%s, on %s', async ([what, who], { cluster }) => {
+test.for(drawn(CASES, 1))('%s, on %s', async ([what, who], { cluster }) => {
   const { clients, dataDir } = cluster
   const events = Array.from({ length: EVENTS }, (_, number) => ({
     ...{ topic: TOPIC, event_id: idOf(number), payload: payloadOf(number) },

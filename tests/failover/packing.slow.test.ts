@@ -1,7 +1,7 @@
 // Real nodes are killed while they pack, beside erasures, a rule that expires ids, snapshots, damaged packs
 // and full disks. They are the model test's bundle, whose small blocks keep packing and the purge at work.
 //
-// KILLS=200 npm run test:tools -- tests/faults/packing.slow.test.ts
+// KILLS=200 npm run test:slow -- tests/failover/packing.slow.test.ts
 
 import { execFile } from 'node:child_process'
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -64,7 +64,7 @@ function damagePacks(state) {
   }
 }
 
-test.concurrent.for([1, 3])(
+test.concurrent.for(volume([3], [1, 3]))(
   `%i nodes survive ${KILLS} kills while they pack`,
   { timeout: (KILLS + 5) * 60_000 },
   async (count, { expect, directory, newCluster }) => {

@@ -3,8 +3,8 @@
 
 import { expect, test, vi } from 'vitest'
 import { directoryOfFile } from '../../fixture.ts'
-import { IS_FULL, volume } from '../../volume.ts'
 import { program } from '../../programs.ts'
+import { IS_FULL, volume } from '../../volume.ts'
 import { KINDS, MODES, prepare } from './run.ts'
 
 program('cc', 'gcc')

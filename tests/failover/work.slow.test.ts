@@ -115,32 +115,33 @@ test(`${EVENTS} events, ${WORKERS} workers, ${KILLS} kills of workers and leader
   console.log(`done in ${Math.round(seconds)} s; deliveries: ${JSON.stringify(table)}`)
 }, 900_000)
 
-test('a poison message delays no other, and is done after a mended worker came', async ({
-  cluster,
-  sekali,
-}) => {
-  await publishJobs(sekali, JOBS, (job) => ({ payload: { isPoison: job === JOBS / 2 } }))
-  const settings = { topic: 'jobs', max_deliveries: 3, retry_seconds: [1] }
-  const init = { headers: { 'content-type': 'application/json' }, body: JSON.stringify(settings) }
-  expect((await fetch(`${cluster.urls[0]}/queue/groups`, { ...init, method: 'PUT' })).status).toBe(
-    200,
-  )
-  const broken = startWorker(cluster)
-  await untilDone(cluster, 1)
-  expect(await results(sekali)).toHaveLength(JOBS - 1)
+test.runIf(IS_FULL)(
+  'a poison message delays no other, and is done after a mended worker came',
+  async ({ cluster, sekali }) => {
+    await publishJobs(sekali, JOBS, (job) => ({ payload: { isPoison: job === JOBS / 2 } }))
+    const settings = { topic: 'jobs', max_deliveries: 3, retry_seconds: [1] }
+    const init = { headers: { 'content-type': 'application/json' }, body: JSON.stringify(settings) }
+    expect(
+      (await fetch(`${cluster.urls[0]}/queue/groups`, { ...init, method: 'PUT' })).status,
+    ).toBe(200)
+    const broken = startWorker(cluster)
+    await untilDone(cluster, 1)
+    expect(await results(sekali)).toHaveLength(JOBS - 1)
 
-  const dead = await (await fetch(`${cluster.urls[1]}/queue/dead?topic=jobs`)).json()
-  expect(dead).toMatchObject({
-    messages: [{ id: `${JOBS / 2}`, deliveries: 3, reason: 'this one can never be done' }],
-  })
-  broken.kill('SIGKILL')
-  const body = JSON.stringify({ topic: 'jobs' })
-  await fetch(`${cluster.urls[2]}/queue/redrive`, { ...init, method: 'POST', body })
-  const mended = sekali.work('jobs', () => ({ topic: 'results', payload: { job: JOBS / 2 } }))
-  await untilDone(cluster)
-  await mended.stop()
-  expect(await results(sekali)).toHaveLength(JOBS)
-}, 300_000)
+    const dead = await (await fetch(`${cluster.urls[1]}/queue/dead?topic=jobs`)).json()
+    expect(dead).toMatchObject({
+      messages: [{ id: `${JOBS / 2}`, deliveries: 3, reason: 'this one can never be done' }],
+    })
+    broken.kill('SIGKILL')
+    const body = JSON.stringify({ topic: 'jobs' })
+    await fetch(`${cluster.urls[2]}/queue/redrive`, { ...init, method: 'POST', body })
+    const mended = sekali.work('jobs', () => ({ topic: 'results', payload: { job: JOBS / 2 } }))
+    await untilDone(cluster)
+    await mended.stop()
+    expect(await results(sekali)).toHaveLength(JOBS)
+  },
+  300_000,
+)
 
 test.runIf(IS_FULL)(
   'many sources and 64 messages at a time: each source in order, and a stuck one delays no other',

@@ -11,9 +11,9 @@ import { exitText, isRefusal } from '../../cluster/local/exits.ts'
 import { until } from '../cluster/follow-world.ts'
 import { compare, expectAllStored, Load, newId } from '../cluster/load.ts'
 import { test } from '../fixture.ts'
-import { nodeOf } from './last-copy.ts'
-import { volume } from '../volume.ts'
 import { program } from '../programs.ts'
+import { volume } from '../volume.ts'
+import { nodeOf } from './last-copy.ts'
 
 const MIB = 1024 * 1024
 const ROUNDS = volume(1, 20)

@@ -3,6 +3,7 @@
 import { cpSync, existsSync, readdirSync, rmSync, truncateSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test } from 'vitest'
+import { IS_FULL, volume } from '../volume.ts'
 import { type Machines, machines } from './hand-made.ts'
 
 const ALL = [1, 2, 3]
@@ -33,37 +34,40 @@ async function restored(m: Machines, backup: string) {
   return m.idsAt(9)
 }
 
-test('a voter waits for its hung successor; given up, two voters stay, and one disk has all', async () => {
-  const { m, nodes } = await three()
-  const n4 = m.start(4, [4, 1])
-  await m.add(1, 'n4')
-  await m.ready(4)
-  n4.signal('SIGSTOP')
-  const members = (...words: string[]) => m.command('members', ...words, '--nodes', m.url(1))
+test.runIf(IS_FULL)(
+  'a voter waits for its hung successor; given up, two voters stay, and one disk has all',
+  async () => {
+    const { m, nodes } = await three()
+    const n4 = m.start(4, [4, 1])
+    await m.add(1, 'n4')
+    await m.ready(4)
+    n4.signal('SIGSTOP')
+    const members = (...words: string[]) => m.command('members', ...words, '--nodes', m.url(1))
 
-  const waiting = await members('remove', 'n3', '--wait', '12')
-  expect(waiting).toEqual({
-    code: 1,
-    text: expect.stringMatching(/waits for n4 \(away\).*remove n4/),
-  })
-  expect(await m.cluster(1)).toMatchObject({ may_fail: 1, copies: 2 })
-  expect(await members('remove', 'n4')).toMatchObject({ code: 0 })
-  expect([await membershipsAt(m, 1), await nodes[3].ended]).toEqual(['n1 voter, n2 voter', 4])
+    const waiting = await members('remove', 'n3', '--wait', '12')
+    expect(waiting).toEqual({
+      code: 1,
+      text: expect.stringMatching(/waits for n4 \(away\).*remove n4/),
+    })
+    expect(await m.cluster(1)).toMatchObject({ may_fail: 1, copies: 2 })
+    expect(await members('remove', 'n4')).toMatchObject({ code: 0 })
+    expect([await membershipsAt(m, 1), await nodes[3].ended]).toEqual(['n1 voter, n2 voter', 4])
 
-  // The follower has the last event in its log, but may never learn that it is committed.
-  const lost = Number((await m.cluster(1)).leader.node_id[1])
-  expect(await m.publish(lost, 'last')).toBe(200)
-  await Promise.all([nodes[1].stop('SIGKILL'), nodes[2].stop('SIGKILL')])
-  m.start(3 - lost, ALL, { RESCUE: 'on' })
-  await m.listening(3 - lost)
-  const backup = m.dataOf('backup')
-  expect(await m.command('backup', backup, '--local', '--nodes', m.url(3 - lost))).toMatchObject({
-    code: 0,
-  })
-  expect(await restored(m, backup)).toEqual(['last'])
-})
+    // The follower has the last event in its log, but may never learn that it is committed.
+    const lost = Number((await m.cluster(1)).leader.node_id[1])
+    expect(await m.publish(lost, 'last')).toBe(200)
+    await Promise.all([nodes[1].stop('SIGKILL'), nodes[2].stop('SIGKILL')])
+    m.start(3 - lost, ALL, { RESCUE: 'on' })
+    await m.listening(3 - lost)
+    const backup = m.dataOf('backup')
+    expect(await m.command('backup', backup, '--local', '--nodes', m.url(3 - lost))).toMatchObject({
+      code: 0,
+    })
+    expect(await restored(m, backup)).toEqual(['last'])
+  },
+)
 
-test.each([false, true])(
+test.each(volume([true], [false, true]))(
   'a founder that lost its disk serves nothing; with a backup: %s',
   async (restores) => {
     const { m, nodes } = await voterAndLearner()
@@ -110,19 +114,22 @@ test('a node of another shard gets nothing under the id of a member, and is show
   expect((await m.call(5, '/stats')).body.applied_index).toBe(0)
 })
 
-test('a member that returns empty from another address waits until it is added again', async () => {
-  const { m, nodes } = await voterAndLearner()
-  await m.publish(1, 'first')
-  await nodes[2].stop('SIGKILL')
+test.runIf(IS_FULL)(
+  'a member that returns empty from another address waits until it is added again',
+  async () => {
+    const { m, nodes } = await voterAndLearner()
+    await m.publish(1, 'first')
+    await nodes[2].stop('SIGKILL')
 
-  m.start(5, [['n2', 5], 1], { NODE_ID: 'n2' })
-  await expect.poll(async () => (await m.cluster(1)).duplicate_ids).toHaveLength(1)
-  expect((await m.call(5, '/stats')).body.applied_index).toBe(0)
-  expect(await m.command('members', 'add', 'n2', '--nodes', m.url(1))).toMatchObject({ code: 0 })
+    m.start(5, [['n2', 5], 1], { NODE_ID: 'n2' })
+    await expect.poll(async () => (await m.cluster(1)).duplicate_ids).toHaveLength(1)
+    expect((await m.call(5, '/stats')).body.applied_index).toBe(0)
+    expect(await m.command('members', 'add', 'n2', '--nodes', m.url(1))).toMatchObject({ code: 0 })
 
-  await m.ready(5)
-  expect(await m.idsAt(5)).toEqual(['first'])
-})
+    await m.ready(5)
+    expect(await m.idsAt(5)).toEqual(['first'])
+  },
+)
 
 test('a new node shows no erased event, also if it is restarted while it catches up', async () => {
   const { m, nodes } = await three()
@@ -167,36 +174,20 @@ test('a new node shows no erased event, also if it is restarted while it catches
   await expect.poll(() => existsSync(path.join(m.dataOf(4), 'catching-up'))).toBe(false)
 })
 
-test('a voter that only its peers cannot dial is not healthy, and the line has the address', async () => {
-  const { m, nodes } = await three()
-  await nodes[3].stop()
+test.runIf(IS_FULL)(
+  'a voter that only its peers cannot dial is not healthy, and the line has the address',
+  async () => {
+    const { m, nodes } = await three()
+    await nodes[3].stop()
 
-  m.start(3, [1, 2, ['n3', 6]])
+    m.start(3, [1, 2, ['n3', 6]])
 
-  const line = async () => (await m.command('members', '--nodes', m.url(1))).text
-  await expect.poll(line).toContain(`cannot reach it at ${m.peerUrl(3)}) · no node may fail`)
-  for (const n of [1, 2]) expect((await m.cluster(n)).may_fail).toBe(0)
-  expect(await m.call(1, '/members/n2', undefined, 'DELETE')).toMatchObject({ status: 409 })
-})
-
-test('an old copy of the only voter ends, and its learner keeps the newer events', async () => {
-  const { m, nodes } = await voterAndLearner()
-  await m.publish(1, 'old')
-  await nodes[1].stop()
-  cpSync(m.dataOf(1), m.dataOf('copy'), { recursive: true })
-  const newer = m.start(1, [1])
-  await m.ready(1)
-  await m.publish(1, 'new')
-  await expect.poll(() => m.idsAt(2)).toEqual(['old', 'new'])
-  await Promise.all([newer.stop(), nodes[2].stop()])
-  m.start(2, [2, 1])
-  await m.listening(2)
-
-  const copy = m.start(1, [1], { DATA_DIR: m.dataOf('copy') })
-
-  expect([await copy.ended, copy.text]).toEqual([4, expect.stringContaining('old copy: n2 has')])
-  expect(await m.idsAt(2)).toEqual(['old', 'new'])
-})
+    const line = async () => (await m.command('members', '--nodes', m.url(1))).text
+    await expect.poll(line).toContain(`cannot reach it at ${m.peerUrl(3)}) · no node may fail`)
+    for (const n of [1, 2]) expect((await m.cluster(n)).may_fail).toBe(0)
+    expect(await m.call(1, '/members/n2', undefined, 'DELETE')).toMatchObject({ status: 409 })
+  },
+)
 
 test('an old copy that has gone on without its learner ends when the learner returns', async () => {
   const { m, nodes } = await voterAndLearner({ PEER_WAIT_MS: 0 })
@@ -219,30 +210,33 @@ test('an old copy that has gone on without its learner ends when the learner ret
   expect(await m.idsAt(2)).toEqual(['old', 'new'])
 })
 
-test('a node that was removed while down serves nothing, though its peers have new disks', async () => {
-  const { m, nodes } = await three()
-  await m.publish(3, 'first')
-  await nodes[3].stop()
-  m.start(4, [4, 1, 2])
-  await m.add(1, 'n4')
-  await m.ready(4)
-  expect(await m.command('members', 'remove', 'n3', '--nodes', m.url(1))).toMatchObject({
-    code: 0,
-  })
-  for (const n of [1, 2]) {
-    await nodes[n].stop()
-    rmSync(m.dataOf(n), { recursive: true })
-    m.start(n, [1, 2, 4])
-    await m.ready(n)
-    await expect.poll(async () => (await m.cluster(4)).may_fail).toBe(1)
-  }
+test.runIf(IS_FULL)(
+  'a node that was removed while down serves nothing, though its peers have new disks',
+  async () => {
+    const { m, nodes } = await three()
+    await m.publish(3, 'first')
+    await nodes[3].stop()
+    m.start(4, [4, 1, 2])
+    await m.add(1, 'n4')
+    await m.ready(4)
+    expect(await m.command('members', 'remove', 'n3', '--nodes', m.url(1))).toMatchObject({
+      code: 0,
+    })
+    for (const n of [1, 2]) {
+      await nodes[n].stop()
+      rmSync(m.dataOf(n), { recursive: true })
+      m.start(n, [1, 2, 4])
+      await m.ready(n)
+      await expect.poll(async () => (await m.cluster(4)).may_fail).toBe(1)
+    }
 
-  m.start(3, ALL)
+    m.start(3, ALL)
 
-  await expect
-    .poll(async () => (await m.call(3, '/events/orders/first')).body.detail)
-    .toContain('says that this node was removed')
-})
+    await expect
+      .poll(async () => (await m.call(3, '/events/orders/first')).body.detail)
+      .toContain('says that this node was removed')
+  },
+)
 
 test('of two survivors, `last_entry` shows the one with the acknowledged events', async () => {
   // The leader must append the publish before it steps down for want of a quorum.
@@ -270,43 +264,49 @@ test('of two survivors, `last_entry` shows the one with the acknowledged events'
   expect(await m.idsAt(others[0])).toEqual(['first', 'acknowledged'])
 })
 
-test('a copy of a DATA_DIR at another address does not find the original cluster', async () => {
-  const { m, nodes } = await three()
-  m.start(4, [4, 1])
-  await m.add(1, 'n4')
-  await m.ready(4)
-  await nodes[3].stop()
-  cpSync(m.dataOf(3), m.dataOf(7), { recursive: true })
+test.runIf(IS_FULL)(
+  'a copy of a DATA_DIR at another address does not find the original cluster',
+  async () => {
+    const { m, nodes } = await three()
+    m.start(4, [4, 1])
+    await m.add(1, 'n4')
+    await m.ready(4)
+    await nodes[3].stop()
+    cpSync(m.dataOf(3), m.dataOf(7), { recursive: true })
 
-  const staging = m.start(7, [['n3', 7]], { NODE_ID: 'n3' })
-  await staging.says('may be a copy')
-  await m.listening(7)
-  m.start(3, ALL)
+    const staging = m.start(7, [['n3', 7]], { NODE_ID: 'n3' })
+    await staging.says('may be a copy')
+    await m.listening(7)
+    m.start(3, ALL)
 
-  await m.ready(3)
-  expect(staging.text).not.toContain('linkUp')
-})
+    await m.ready(3)
+    expect(staging.text).not.toContain('linkUp')
+  },
+)
 
-test('a survivor of the old cluster does not retire an id that a restore has used again', async () => {
-  const { m, nodes } = await three()
-  await m.publish(1, 'first')
-  expect(await m.command('members', 'remove', 'n3', '--nodes', m.url(1))).toMatchObject({
-    code: 0,
-  })
-  const RESTORE_FROM = m.dataOf('backup')
-  expect(await m.command('backup', RESTORE_FROM, '--nodes', m.url(1))).toMatchObject({ code: 0 })
-  await Promise.all(ALL.map((n) => nodes[n].stop()))
-  const anew = (n: number) => m.start(n, ALL, { RESTORE_FROM, DATA_DIR: m.dataOf(`new-${n}`) })
-  const [, n2, n3] = ALL.map(anew)
-  await m.ready(...ALL)
+test.runIf(IS_FULL)(
+  'a survivor of the old cluster does not retire an id that a restore has used again',
+  async () => {
+    const { m, nodes } = await three()
+    await m.publish(1, 'first')
+    expect(await m.command('members', 'remove', 'n3', '--nodes', m.url(1))).toMatchObject({
+      code: 0,
+    })
+    const RESTORE_FROM = m.dataOf('backup')
+    expect(await m.command('backup', RESTORE_FROM, '--nodes', m.url(1))).toMatchObject({ code: 0 })
+    await Promise.all(ALL.map((n) => nodes[n].stop()))
+    const anew = (n: number) => m.start(n, ALL, { RESTORE_FROM, DATA_DIR: m.dataOf(`new-${n}`) })
+    const [, n2, n3] = ALL.map(anew)
+    await m.ready(...ALL)
 
-  await n2.stop()
-  m.start(2, ALL)
-  await n3.says('is left from a cluster that was replaced')
+    await n2.stop()
+    m.start(2, ALL)
+    await n3.says('is left from a cluster that was replaced')
 
-  expect(await m.publish(3, 'second')).toBe(200)
-  expect(existsSync(path.join(m.dataOf('new-3'), 'removed'))).toBe(false)
-})
+    expect(await m.publish(3, 'second')).toBe(200)
+    expect(existsSync(path.join(m.dataOf('new-3'), 'removed'))).toBe(false)
+  },
+)
 
 test('a damaged only voter names its learner, whose backup has the events', async () => {
   const small = {

@@ -12,6 +12,7 @@ import { until } from '../cluster/follow-world.ts'
 import { type Cluster, SHORT_LOG, test } from '../fixture.ts'
 import { idsIn } from '../node/capabilities/retention/tools.ts'
 import { newDirectory, restored } from '../node/data-dir/restore/tools.ts'
+import { drawn } from '../volume.ts'
 
 let cluster: Cluster
 let fillers = 0
@@ -73,10 +74,15 @@ async function rescue(id: string, folder: string, env: NodeEnv = {}): Promise<vo
 
 const ordersIn = async (folder: string) => idsIn(await restored(folder), '?topic=orders')
 
-test.for([
-  { who: 'two damaged stores are', damaged: ['n1', 'n2'] },
-  { who: 'while a node is down, a damaged store is', damaged: ['n1'] },
-])('$who rebuilt from a node that lacks the last entry', async ({ damaged }, { newCluster }) => {
+test.for(
+  drawn(
+    [
+      { who: 'two damaged stores are', damaged: ['n1', 'n2'] },
+      { who: 'while a node is down, a damaged store is', damaged: ['n1'] },
+    ],
+    1,
+  ),
+)('$who rebuilt from a node that lacks the last entry', async ({ damaged }, { newCluster }) => {
   await start(newCluster, 3)
   await untilOk('n3', '/events?topic=orders&consistency=linearizable')
   await cluster.kill('n3', 'SIGKILL')

@@ -10,8 +10,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { beforeAll, expect, onTestFinished, test } from 'vitest'
 import { breachesOf, linesIn, logsIn } from '../cluster/shipper/accounts.ts'
 import { clusterOfFile, directoryOfFile } from '../fixture.ts'
-import { volume } from '../volume.ts'
 import { program, run } from '../programs.ts'
+import { volume } from '../volume.ts'
 
 const SEKALI = path.join(import.meta.dirname, '../../cluster/sekali.mjs')
 const SERVICE = path.join(import.meta.dirname, 'rolling-service.ts')

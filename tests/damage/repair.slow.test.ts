@@ -19,6 +19,7 @@ import { backup } from '../cluster/commands/backup/tools.ts'
 import { until } from '../cluster/follow-world.ts'
 import { clusterOfFile, SHORT_LOG, test } from '../fixture.ts'
 import { idsIn } from '../node/capabilities/retention/tools.ts'
+import { drawn } from '../volume.ts'
 import { nodeOf } from './last-copy.ts'
 
 const env = { ...SHORT_LOG, SCRUB_DAYS: '0.00001' }
@@ -86,7 +87,7 @@ const REPAIRED = {
   'one flipped bit in an event': (state) => overwrite(state, 'TEXT-struck', 'TEXT-strucj'),
 }
 
-test.for(Object.entries(REPAIRED))(
+test.for(drawn(Object.entries(REPAIRED), 2))(
   '%s: the node repairs its store, without a supervisor',
   async ([, harm], { newCluster }) => {
     const { cluster, node } = await copy(newCluster)
@@ -104,17 +105,22 @@ test.for(Object.entries(REPAIRED))(
   },
 )
 
-test.for([
-  [
-    'while the new store is written',
-    (state) => cpSync(state, `${state}.repairing`, { recursive: true }),
-  ],
-  [
-    'before the old store is moved',
-    (state) => cpSync(state, `${state}.repaired`, { recursive: true }),
-  ],
-  ['between the two renames', (state) => renameSync(state, `${state}.repaired`)],
-])('a crash %s leaves one whole store', async ([, crash], { newCluster }) => {
+test.for(
+  drawn(
+    [
+      [
+        'while the new store is written',
+        (state) => cpSync(state, `${state}.repairing`, { recursive: true }),
+      ],
+      [
+        'before the old store is moved',
+        (state) => cpSync(state, `${state}.repaired`, { recursive: true }),
+      ],
+      ['between the two renames', (state) => renameSync(state, `${state}.repaired`)],
+    ],
+    1,
+  ),
+)('a crash %s leaves one whole store', async ([, crash], { newCluster }) => {
   const { cluster, node } = await copy(newCluster)
   crash(node.state)
 
@@ -124,41 +130,46 @@ test.for([
   expect(readdirSync(node.folder)).toEqual(['.lock', 'log', 'state'])
 })
 
-test.for([
-  { what: 'the records', harm: (state) => loseKeys(state, 'a'), said: 'the records are lost' },
-  {
-    what: 'the erasures',
-    harm: (state) => loseKeys(state, 'xl'),
-    said: 'some erasures are lost',
-    from: 'state',
-  },
-  {
-    what: 'an event',
-    harm: (state) => overwrite(state, 'TEXT-struck'),
-    said: '"positions":"3"',
-    from: 'state',
-    ids: ['first', 'tail'],
-  },
-  {
-    what: 'the folder state',
-    harm: (state) => renameSync(state, `${state}.damaged`),
-    said: 'from the files of a store',
-  },
-  {
-    what: 'the log',
-    harm: (state) => rmSync(path.join(state, '../log'), { recursive: true }),
-    said: 'the log does not continue',
-  },
-  {
-    what: 'a readable log',
-    harm(state) {
-      const log = path.join(state, '../log')
-      for (const name of readdirSync(log))
-        writeFileSync(path.join(log, name), readFileSync(path.join(log, name)).fill(7, 40, 400))
-    },
-    said: 'it is damaged',
-  },
-])(
+test.for(
+  drawn(
+    [
+      { what: 'the records', harm: (state) => loseKeys(state, 'a'), said: 'the records are lost' },
+      {
+        what: 'the erasures',
+        harm: (state) => loseKeys(state, 'xl'),
+        said: 'some erasures are lost',
+        from: 'state',
+      },
+      {
+        what: 'an event',
+        harm: (state) => overwrite(state, 'TEXT-struck'),
+        said: '"positions":"3"',
+        from: 'state',
+        ids: ['first', 'tail'],
+      },
+      {
+        what: 'the folder state',
+        harm: (state) => renameSync(state, `${state}.damaged`),
+        said: 'from the files of a store',
+      },
+      {
+        what: 'the log',
+        harm: (state) => rmSync(path.join(state, '../log'), { recursive: true }),
+        said: 'the log does not continue',
+      },
+      {
+        what: 'a readable log',
+        harm(state) {
+          const log = path.join(state, '../log')
+          for (const name of readdirSync(log))
+            writeFileSync(path.join(log, name), readFileSync(path.join(log, name)).fill(7, 40, 400))
+        },
+        said: 'it is damaged',
+      },
+    ],
+    2,
+  ),
+)(
   'without $what, a rescue saves the readable events, and no erased one',
   async ({ harm, said, from, ids = KEPT }, { newCluster }) => {
     const { cluster, node } = await copy(newCluster)

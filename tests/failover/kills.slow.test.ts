@@ -1,7 +1,7 @@
 // Real nodes are killed at random moments of their start, of publishing, of table writes, of
 // compactions and of the purge. Every acknowledged event stays, and no store is rebuilt (rule 9).
 //
-// KILLS=200 npm run test:tools -- tests/faults/kills.slow.test.ts
+// KILLS=200 npm run test:slow -- tests/failover/kills.slow.test.ts
 
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import path from 'node:path'
