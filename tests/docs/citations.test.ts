@@ -7,7 +7,7 @@ import { existsSync, globSync, readFileSync, statSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test } from 'vitest'
 
-const ROOT = path.dirname(import.meta.dirname)
+const ROOT = path.join(import.meta.dirname, '../..')
 const RULES = ['raft/README.md', 'node/README.md']
   .map((file) => readFileSync(path.join(ROOT, file), 'utf8'))
   .join('')

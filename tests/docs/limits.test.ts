@@ -4,8 +4,9 @@ import { globSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test } from 'vitest'
 import { LIMITS } from '../../node/config/limits.ts'
+import { rowsOf } from '../volume.ts'
 
-const ROOT = path.dirname(import.meta.dirname)
+const ROOT = path.join(import.meta.dirname, '../..')
 const KIB = 1024
 const MIB = 1024 * KIB
 const HOUR_MS = 3_600_000

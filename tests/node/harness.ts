@@ -404,9 +404,12 @@ export async function startOnOldLog(ops: readonly object[]): Promise<TestNode> {
   return startNode({ log: { checkpoint: null, entries } })
 }
 
+const PATIENCE_MS = 120_000
+
 /** Lets everything run that waits for nothing but its turn, until the condition holds. */
 export async function turnsUntil(condition: () => boolean): Promise<void> {
-  for (let turns = 0; turns < 10_000; turns += 1) {
+  // No number of turns is enough for a store on a busy disk.
+  for (const endMs = performance.now() + PATIENCE_MS; performance.now() < endMs;) {
     if (condition()) return
     await new Promise((resolve) => setImmediate(resolve))
   }

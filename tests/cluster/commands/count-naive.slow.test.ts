@@ -1,14 +1,14 @@
 // count() equals a naive reading of the events: over two shards, many pages, columns and rows, erasures and rights.
 
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { readClients } from '../../../../client/contract/files/clients-file.ts'
-import { patternOf } from '../../../../client/contract/query/patterns.mjs'
-import { Sekali } from '../../../../client/sekali.ts'
-import { hashToken } from '../../../../node/front/access/access.ts'
-import { purge } from '../../../node/capabilities/retention/tools.ts'
-import fc from '../../../properties.ts'
-import { volume } from '../../../volume.ts'
-import { servedNode } from './world.ts'
+import { readClients } from '../../../client/contract/files/clients-file.ts'
+import { patternOf } from '../../../client/contract/query/patterns.mjs'
+import { Sekali } from '../../../client/sekali.ts'
+import { hashToken } from '../../../node/front/access/access.ts'
+import { purge } from '../../node/capabilities/retention/tools.ts'
+import fc from '../../properties.ts'
+import { volume } from '../../volume.ts'
+import { servedNode } from './served-node.ts'
 
 const MINUTE_MS = 60_000
 const at = (minute) => new Date(Date.UTC(2025, 0, 1, 0, minute)).toISOString()

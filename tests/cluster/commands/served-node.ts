@@ -1,8 +1,8 @@
 // Nodes in this process that a client or a command can reach.
 
 import { onTestFinished } from 'vitest'
-import { createApiServer } from '../../../../node/front/http/server.ts'
-import { type NodeOptions, startNode } from '../../../node/harness.ts'
+import { createApiServer } from '../../../node/front/http/server.ts'
+import { type NodeOptions, startNode } from '../../node/harness.ts'
 
 export async function servedNode(options: NodeOptions = {}) {
   const node = await startNode(options)

@@ -1,8 +1,8 @@
 // A field with a million different values, at a node whose heap could not hold a group for each.
 
 import { expect } from 'vitest'
-import { test } from '../../../fixture.ts'
-import { volume } from '../../../volume.ts'
+import { test } from '../../fixture.ts'
+import { volume } from '../../volume.ts'
 
 const VALUES = volume(50_000, 1_000_000)
 const BATCH = 10_000

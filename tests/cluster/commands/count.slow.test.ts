@@ -2,10 +2,10 @@
 
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { run } from '../../../programs.ts'
-import { servedNode } from './world.ts'
+import { run } from '../../programs.ts'
+import { servedNode } from './served-node.ts'
 
-const COMMAND = join(import.meta.dirname, '../../../../cluster/sekali.mjs')
+const COMMAND = join(import.meta.dirname, '../../../cluster/sekali.mjs')
 const RANGE = '--since 2025-01-01T10:00:00Z --until 2025-01-01T12:00:00Z'
 const LOGS = [
   ['0001-01-01T00:00', { msg: 'no clock' }],
