@@ -3,8 +3,8 @@
 
 import type { Reporter } from 'vitest/node'
 
-/** Two cores have 300 s in the 150 s that `npm test` may take. The rest is for starts and child processes. */
-const BUDGET_SECONDS = { all: 220, file: 8 }
+/** Two cores have 200 s in the 100 s that `npm test` may take. The rest is for starts and child processes. */
+const BUDGET_SECONDS = { all: 150, file: 5 }
 
 export const cpuReporter: Reporter = {
   onTestRunEnd(modules) {

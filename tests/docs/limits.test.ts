@@ -4,7 +4,6 @@ import { globSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test } from 'vitest'
 import { LIMITS } from '../../node/config/limits.ts'
-import { rowsOf } from '../volume.ts'
 
 const ROOT = path.join(import.meta.dirname, '../..')
 const KIB = 1024
