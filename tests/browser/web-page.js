@@ -1,5 +1,5 @@
 // All that a web page can do, without asking anybody, to send events to a node and to read events there.
-// foreign-pages.test.ts puts this script into pages of many sites, and calls `webPage`.
+// foreign-pages.slow.test.ts puts this script into pages of many sites, and calls `webPage`.
 
 /** No way may take longer: a browser is not obliged to tell a page that it refused something. */
 const WAY_MS_MAX = 5_000

@@ -238,31 +238,34 @@ test.runIf(IS_FULL)(
   },
 )
 
-test('of two survivors, `last_entry` shows the one with the acknowledged events', async () => {
-  // The leader must append the publish before it steps down for want of a quorum.
-  const { m, nodes } = await three({ ELECTION_TIMEOUT_MS: 1250 })
-  await m.publish(1, 'first')
-  const deposed = Number((await m.cluster(1)).leader.node_id[1])
-  const others = ALL.filter((n) => n !== deposed)
-  const lastEntry = async (n: number) => (await m.call(n, '/stats')).body.node.last_entry
-  const before = await lastEntry(deposed)
-  for (const n of others) nodes[n].signal('SIGSTOP')
-  const lost = m.publish(deposed, 'never acknowledged')
-  await expect.poll(() => lastEntry(deposed)).not.toEqual(before)
-  await Promise.all([...ALL.map((n) => nodes[n].stop('SIGKILL')), lost])
-  const again = others.map((n) => m.start(n, ALL))
-  await m.ready(...others)
-  expect(await m.publish(others[0], 'acknowledged')).toBe(200)
-  await Promise.all(again.map((node) => node.stop('SIGKILL')))
+test.runIf(IS_FULL)(
+  'of two survivors, `last_entry` shows the one with the acknowledged events',
+  async () => {
+    // The leader must append the publish before it steps down for want of a quorum.
+    const { m, nodes } = await three({ ELECTION_TIMEOUT_MS: 1250 })
+    await m.publish(1, 'first')
+    const deposed = Number((await m.cluster(1)).leader.node_id[1])
+    const others = ALL.filter((n) => n !== deposed)
+    const lastEntry = async (n: number) => (await m.call(n, '/stats')).body.node.last_entry
+    const before = await lastEntry(deposed)
+    for (const n of others) nodes[n].signal('SIGSTOP')
+    const lost = m.publish(deposed, 'never acknowledged')
+    await expect.poll(() => lastEntry(deposed)).not.toEqual(before)
+    await Promise.all([...ALL.map((n) => nodes[n].stop('SIGKILL')), lost])
+    const again = others.map((n) => m.start(n, ALL))
+    await m.ready(...others)
+    expect(await m.publish(others[0], 'acknowledged')).toBe(200)
+    await Promise.all(again.map((node) => node.stop('SIGKILL')))
 
-  for (const n of [deposed, others[0]]) {
-    m.start(n, ALL, { RESCUE: 'on' })
-    await m.listening(n)
-  }
+    for (const n of [deposed, others[0]]) {
+      m.start(n, ALL, { RESCUE: 'on' })
+      await m.listening(n)
+    }
 
-  expect((await lastEntry(others[0])).term).toBeGreaterThan((await lastEntry(deposed)).term)
-  expect(await m.idsAt(others[0])).toEqual(['first', 'acknowledged'])
-})
+    expect((await lastEntry(others[0])).term).toBeGreaterThan((await lastEntry(deposed)).term)
+    expect(await m.idsAt(others[0])).toEqual(['first', 'acknowledged'])
+  },
+)
 
 test.runIf(IS_FULL)(
   'a copy of a DATA_DIR at another address does not find the original cluster',
@@ -308,38 +311,41 @@ test.runIf(IS_FULL)(
   },
 )
 
-test('a damaged only voter names its learner, whose backup has the events', async () => {
-  const small = {
-    SEGMENT_BYTES: 2 ** 20,
-    FRAME_BYTES_MAX: 2 ** 20,
-    BODY_BYTES_MAX: 2 ** 19,
-    EVENT_BYTES_MAX: 2 ** 19,
-  }
-  const env = { ...small, BATCH_EVENTS_MAX: 100, CHECKPOINT_BYTES: 2 ** 20, LOG_KEEP_BYTES: 0 }
-  const { m, nodes } = await voterAndLearner(env)
-  const ids = Array.from({ length: 40 }, (_, i) => `e-${i}`)
-  for (const event_id of ids)
-    await m.call(1, '/publish', {
-      topic: 'orders',
-      event_id,
-      payload: { fill: 'x'.repeat(90_000) },
+test.runIf(IS_FULL)(
+  'a damaged only voter names its learner, whose backup has the events',
+  async () => {
+    const small = {
+      SEGMENT_BYTES: 2 ** 20,
+      FRAME_BYTES_MAX: 2 ** 20,
+      BODY_BYTES_MAX: 2 ** 19,
+      EVENT_BYTES_MAX: 2 ** 19,
+    }
+    const env = { ...small, BATCH_EVENTS_MAX: 100, CHECKPOINT_BYTES: 2 ** 20, LOG_KEEP_BYTES: 0 }
+    const { m, nodes } = await voterAndLearner(env)
+    const ids = Array.from({ length: 40 }, (_, i) => `e-${i}`)
+    for (const event_id of ids)
+      await m.call(1, '/publish', {
+        topic: 'orders',
+        event_id,
+        payload: { fill: 'x'.repeat(90_000) },
+      })
+    await expect.poll(async () => (await m.call(2, '/stats')).body.last_position).toBe(ids.length)
+    await nodes[1].stop()
+    const state = path.join(m.dataOf(1), 'state')
+    for (const name of readdirSync(state))
+      if (/\.(ldb|log)$/.test(name)) truncateSync(path.join(state, name), 9)
+
+    const damaged = m.start(1, [1], env)
+    expect([await damaged.ended, damaged.text]).toEqual([
+      10,
+      expect.stringContaining('n2 is still its learner'),
+    ])
+
+    const backup = m.dataOf('backup')
+    expect(await m.command('backup', backup, '--local', '--nodes', m.url(2))).toMatchObject({
+      code: 0,
     })
-  await expect.poll(async () => (await m.call(2, '/stats')).body.last_position).toBe(ids.length)
-  await nodes[1].stop()
-  const state = path.join(m.dataOf(1), 'state')
-  for (const name of readdirSync(state))
-    if (/\.(ldb|log)$/.test(name)) truncateSync(path.join(state, name), 9)
-
-  const damaged = m.start(1, [1], env)
-  expect([await damaged.ended, damaged.text]).toEqual([
-    10,
-    expect.stringContaining('n2 is still its learner'),
-  ])
-
-  const backup = m.dataOf('backup')
-  expect(await m.command('backup', backup, '--local', '--nodes', m.url(2))).toMatchObject({
-    code: 0,
-  })
-  await restored(m, backup)
-  expect((await m.call(9, '/stats')).body.last_position).toBe(ids.length)
-})
+    await restored(m, backup)
+    expect((await m.call(9, '/stats')).body.last_position).toBe(ids.length)
+  },
+)

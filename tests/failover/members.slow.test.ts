@@ -11,7 +11,6 @@ import type { NodeEnv } from '../../cluster/local/processes.ts'
 import { startCluster } from '../../cluster/testing.ts'
 import { type Cluster, test } from '../fixture.ts'
 import { unpack } from '../released/releases.ts'
-import { nodeWithShortFormatWait } from '../short-format-wait.ts'
 import { IS_FULL, volume } from '../volume.ts'
 import { SteadyLoad } from './steady-load.ts'
 
@@ -42,118 +41,124 @@ async function run(...words: string[]): Promise<{ code: number; text: string }> 
 
 const event = (event_id: string) => ({ topic: 'members', event_id })
 
-test('1 → 3 → 5 → 3, then every machine is replaced, and no publish fails', async ({
-  expect,
-  directory,
-  newCluster,
-  teardown,
-}) => {
-  unpack(RELEASE, 'store', directory)
-  const cluster = await newCluster({ count: 1, data: directory, entry: nodeWithShortFormatWait() })
-  const sekali = cluster.client()
-  const storedAt = async (id: string) =>
-    (await (await fetch(`${cluster.url(id)}/stats?consistency=linearizable`)).json())
-      .unique_processed
-  const before = await storedAt('n1')
-  const load = new SteadyLoad(sekali, PER_SECOND)
-  teardown.add(() => load.stop())
-  const remove = async (id: string, meanwhile = async () => {}) => {
-    const exit = exitOf(cluster, id)
-    await removeMember(cluster, id)
-    await meanwhile()
-    expect(await exit).toMatchObject({ code: 4, lastWords: [expect.stringContaining('removed')] })
-  }
-  const killLeader = async () => {
-    const leader = await cluster.waitForLeader()
-    await cluster.kill(leader)
-    cluster.start(leader)
-  }
+// Side by side, because released data waits a minute before its log format is raised.
+test
+  .runIf(IS_FULL)
+  .concurrent(
+    '1 → 3 → 5 → 3, then every machine is replaced, and no publish fails',
+    async ({ expect, directory, newCluster, teardown }) => {
+      unpack(RELEASE, 'store', directory)
+      const cluster = await newCluster({ count: 1, data: directory })
+      const sekali = cluster.client()
+      const storedAt = async (id: string) =>
+        (await (await fetch(`${cluster.url(id)}/stats?consistency=linearizable`)).json())
+          .unique_processed
+      const before = await storedAt('n1')
+      const load = new SteadyLoad(sekali, PER_SECOND)
+      teardown.add(() => load.stop())
+      const remove = async (id: string, meanwhile = async () => {}) => {
+        const exit = exitOf(cluster, id)
+        await removeMember(cluster, id)
+        await meanwhile()
+        expect(await exit).toMatchObject({
+          code: 4,
+          lastWords: [expect.stringContaining('removed')],
+        })
+      }
+      const killLeader = async () => {
+        const leader = await cluster.waitForLeader()
+        await cluster.kill(leader)
+        cluster.start(leader)
+      }
 
-  await addNodes(cluster, 2)
-  expect(await untilSettled(cluster)).toEqual(['n1', 'n2', 'n3'])
-  await addNodes(cluster, 2)
-  await killLeader()
-  expect(await untilSettled(cluster)).toEqual(['n1', 'n2', 'n3', 'n4', 'n5'])
-  for (const id of ['n4', 'n5']) await remove(id)
-  expect(await untilSettled(cluster)).toEqual(['n1', 'n2', 'n3'])
-  for (const old of ['n1', 'n2', 'n3']) {
-    await addNodes(cluster, 1)
-    await cluster.waitForAll()
-    const isLeader = old === (await cluster.waitForLeader())
-    await remove(old, isLeader ? undefined : killLeader)
-    await untilSettled(cluster)
-  }
-  expect(await untilSettled(cluster)).toEqual(['n6', 'n7', 'n8'])
-  const acknowledged = load.ids.length
-  await expect.poll(() => load.ids.length).toBeGreaterThan(acknowledged + PER_SECOND)
-  await load.stop()
+      await addNodes(cluster, 2)
+      expect(await untilSettled(cluster)).toEqual(['n1', 'n2', 'n3'])
+      await addNodes(cluster, 2)
+      await killLeader()
+      expect(await untilSettled(cluster)).toEqual(['n1', 'n2', 'n3', 'n4', 'n5'])
+      for (const id of ['n4', 'n5']) await remove(id)
+      expect(await untilSettled(cluster)).toEqual(['n1', 'n2', 'n3'])
+      for (const old of ['n1', 'n2', 'n3']) {
+        await addNodes(cluster, 1)
+        await cluster.waitForAll()
+        const isLeader = old === (await cluster.waitForLeader())
+        await remove(old, isLeader ? undefined : killLeader)
+        await untilSettled(cluster)
+      }
+      expect(await untilSettled(cluster)).toEqual(['n6', 'n7', 'n8'])
+      const acknowledged = load.ids.length
+      await expect.poll(() => load.ids.length).toBeGreaterThan(acknowledged + PER_SECOND)
+      await load.stop()
 
-  console.log(
-    `${before} events before, ${load.ids.length} publishes, ${load.failures.length} failed`,
+      console.log(
+        `${before} events before, ${load.ids.length} publishes, ${load.failures.length} failed`,
+      )
+      expect(load.failures).toEqual([])
+      const ids = load.ids.map((event_id) => ({ topic: 'rolling', event_id }))
+      const seen = await sekali.seen(ids, { consistency: 'linearizable' })
+      expect(seen.filter(({ position }) => position === null)).toEqual([])
+      expect(await run('compare', '--nodes', cluster.urls.join())).toMatchObject({ code: 0 })
+      expect(await storedAt('n8')).toBe(before + ids.length)
+
+      // None of the peers that it knows is left to tell it.
+      const again = exitOf(cluster, 'n1')
+      cluster.start('n1', { PEERS: `n1=${cluster.peerUrl('n1')}` })
+      expect(await again).toMatchObject({ code: 4 })
+    },
   )
-  expect(load.failures).toEqual([])
-  const ids = load.ids.map((event_id) => ({ topic: 'rolling', event_id }))
-  const seen = await sekali.seen(ids, { consistency: 'linearizable' })
-  expect(seen.filter(({ position }) => position === null)).toEqual([])
-  expect(await run('compare', '--nodes', cluster.urls.join())).toMatchObject({ code: 0 })
-  expect(await storedAt('n8')).toBe(before + ids.length)
 
-  // None of the peers that it knows is left to tell it.
-  const again = exitOf(cluster, 'n1')
-  cluster.start('n1', { PEERS: `n1=${cluster.peerUrl('n1')}` })
-  expect(await again).toMatchObject({ code: 4 })
-})
+test
+  .runIf(IS_FULL)
+  .concurrent(
+    '`start` grows the data of one node, and remembers who was removed',
+    async ({ expect, directory, ports, teardown }) => {
+      unpack(RELEASE, 'store', directory)
+      const { basePort } = ports
+      const common = ['--data', directory, '--base-port', String(basePort)]
+      const start = (...more: string[]) => {
+        const child = spawn(process.execPath, [
+          path.join(ROOT, 'cluster', 'commands', 'start.ts'),
+          ...common,
+          ...more,
+        ])
+        const ended = once(child, 'close')
+        let text = ''
+        child.stdout.on('data', (data) => (text += data))
+        const stop = async () => void (child.kill() && (await ended))
+        teardown.add(stop)
+        return { stop, says: (part: string) => expect.poll(() => text, PATIENTLY).toContain(part) }
+      }
+      const urlOf = (number: number) => `http://127.0.0.1:${basePort + number - 1}`
+      const publishAt = (number: number) => {
+        const sekali = new Sekali({ nodes: urlOf(number) })
+        return sekali.publish(event('kept')).finally(() => sekali.close())
+      }
 
-test.runIf(IS_FULL)(
-  '`start` grows the data of one node, and remembers who was removed',
-  async ({ expect, directory, ports, teardown }) => {
-    unpack(RELEASE, 'store', directory)
-    const { basePort } = ports
-    const common = ['--data', directory, '--base-port', String(basePort)]
-    const start = (...more: string[]) => {
-      const child = spawn(process.execPath, [
-        path.join(ROOT, 'cluster', 'commands', 'start.ts'),
-        ...common,
-        ...more,
-      ])
-      const ended = once(child, 'close')
-      let text = ''
-      child.stdout.on('data', (data) => (text += data))
-      const stop = async () => void (child.kill() && (await ended))
-      teardown.add(stop)
-      return { stop, says: (part: string) => expect.poll(() => text, PATIENTLY).toContain(part) }
-    }
-    const urlOf = (number: number) => `http://127.0.0.1:${basePort + number - 1}`
-    const publishAt = (number: number) => {
-      const sekali = new Sekali({ nodes: urlOf(number) })
-      return sekali.publish(event('kept')).finally(() => sekali.close())
-    }
+      const one = start('--nodes', '1')
+      await one.says('n1 leads')
+      const first = await publishAt(1)
+      await one.stop()
+      const three = start('--nodes', '3')
+      await three.says('The voters are now n1, n2, n3.')
+      await three.stop()
+      const five = start('--nodes', '5')
+      await five.says('The voters are now n1, n2, n3, n4, n5.')
+      for (const id of ['n1', 'n4']) {
+        expect((await fetch(`${urlOf(2)}/members/${id}`, { method: 'DELETE' })).status).toBe(200)
+        await five.says(`${id} is no member`)
+      }
+      await five.stop()
+      const fewer = await run('start', ...common, '--nodes', '1')
+      const again = start()
+      await again.says(`3 nodes: ${[2, 3, 5].map(urlOf).join('  ')}\n`)
 
-    const one = start('--nodes', '1')
-    await one.says('n1 leads')
-    const first = await publishAt(1)
-    await one.stop()
-    const three = start('--nodes', '3')
-    await three.says('The voters are now n1, n2, n3.')
-    await three.stop()
-    const five = start('--nodes', '5')
-    await five.says('The voters are now n1, n2, n3, n4, n5.')
-    for (const id of ['n1', 'n4']) {
-      expect((await fetch(`${urlOf(2)}/members/${id}`, { method: 'DELETE' })).status).toBe(200)
-      await five.says(`${id} is no member`)
-    }
-    await five.stop()
-    const fewer = await run('start', ...common, '--nodes', '1')
-    const again = start()
-    await again.says(`3 nodes: ${[2, 3, 5].map(urlOf).join('  ')}\n`)
-
-    expect(fewer).toEqual({ code: 1, text: expect.stringContaining('sekali members remove n5') })
-    expect(await publishAt(5)).toMatchObject({
-      ...{ outcome: 'duplicate', position: first.position },
-    })
-    expect(existsSync(path.join(directory, 'n1', 'state'))).toBe(true)
-  },
-)
+      expect(fewer).toEqual({ code: 1, text: expect.stringContaining('sekali members remove n5') })
+      expect(await publishAt(5)).toMatchObject({
+        ...{ outcome: 'duplicate', position: first.position },
+      })
+      expect(existsSync(path.join(directory, 'n1', 'state'))).toBe(true)
+    },
+  )
 
 test('members that lose their disks come back, but never as a cluster of their own', async ({
   expect,

@@ -64,7 +64,7 @@ function damagePacks(state) {
   }
 }
 
-test.concurrent.for(volume([3], [1, 3]))(
+test.concurrent.for(volume([1], [1, 3]))(
   `%i nodes survive ${KILLS} kills while they pack`,
   { timeout: (KILLS + 5) * 60_000 },
   async (count, { expect, directory, newCluster }) => {

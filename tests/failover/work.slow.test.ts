@@ -10,10 +10,10 @@ import type { Sekali } from '../../client/sekali.ts'
 import { type Cluster, test } from '../fixture.ts'
 import { IS_FULL, volume } from '../volume.ts'
 
-const EVENTS = volume(4_000, 100_000)
+const EVENTS = volume(2_000, 100_000)
 const WORKERS = volume(2, 8)
 const KILLS = volume(2, 20)
-const DONE_BETWEEN_KILLS = volume(500, 4_000)
+const DONE_BETWEEN_KILLS = volume(300, 4_000)
 const JOBS = volume(1_000, 10_000)
 const BATCH = 1_000
 const POLL_MS = 250

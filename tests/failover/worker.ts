@@ -1,4 +1,4 @@
-// A worker in a process of its own, for work.test.ts: for each event of `jobs` it stores one result.
+// A worker in a process of its own, for work.slow.test.ts: for each event of `jobs` it stores one result.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Sekali } from '../../client/sekali.ts'

@@ -1,11 +1,11 @@
-"""All tests share three nodes, and each has a topic of its own."""
+"""The tests of a process share their nodes, and each has a topic of its own."""
 
 import uuid
 
 import pytest
 import sekali
 
-from support import real_cluster
+from support import real_cluster, volume
 
 
 @pytest.fixture(autouse=True)
@@ -15,14 +15,9 @@ def _no_settings_of_the_developer(monkeypatch):
 
 
 @pytest.fixture(scope="session")
-def cluster(tmp_path_factory):
-    with real_cluster(tmp_path_factory.mktemp("cluster"), 3) as command:
-        yield command
-
-
-@pytest.fixture
-def nodes(cluster):
-    return cluster("heal")
+def nodes(tmp_path_factory):
+    with real_cluster(tmp_path_factory.mktemp("shared"), volume(1, 3)) as command:
+        yield command("heal")
 
 
 @pytest.fixture

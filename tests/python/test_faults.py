@@ -13,10 +13,21 @@ import pytest
 import sekali
 from sekali import Event
 
-from support import PROGRAMS, python, until, volume
+from support import PROGRAMS, python, real_cluster, until, volume
 
 FAULTS = ["kill", "freeze"] * volume(1, 2)
 MESSAGES = volume(400, 5_000)
+
+
+@pytest.fixture
+def cluster(tmp_path):
+    with real_cluster(tmp_path, 3) as command:
+        yield command
+
+
+@pytest.fixture
+def nodes(cluster):
+    return cluster("heal")
 
 
 def test_a_frozen_node_delays_one_call(cluster, nodes, topic):

@@ -10,6 +10,7 @@ import path from 'node:path'
 import { promisify } from 'node:util'
 import { NEWEST_LOG_FORMAT } from '../../node/machine/formats/log-format.ts'
 import { test } from '../fixture.ts'
+import { drawn } from '../volume.ts'
 import { answersOf } from './answers.ts'
 import { call } from './content.ts'
 import { fileOf, ROOT, unpack } from './releases.ts'
@@ -46,26 +47,28 @@ test.for(LOGS.filter(({ rebuilt }) => rebuilt))(
 )
 
 // A rescue applies the log and adds nothing, so even the digest of the records is fixed.
-test.for(LOGS.filter(({ digests }) => digests))(
-  '$name: a rescue replays and backs up',
-  async (log, { expect, directory, newCluster }) => {
-    const cluster = await newCluster(unpacked(log, directory))
-    const url = cluster.url(log.members[0])
+test.for(
+  drawn(
+    LOGS.filter(({ digests }) => digests),
+    2,
+  ),
+)('$name: a rescue replays and backs up', async (log, { expect, directory, newCluster }) => {
+  const cluster = await newCluster(unpacked(log, directory))
+  const url = cluster.url(log.members[0])
 
-    cluster.start(log.members[0], { RESCUE: 'on' })
+  cluster.start(log.members[0], { RESCUE: 'on' })
 
-    await expect.poll(() => call(`${url}/stats`), { timeout: 60_000 }).toMatchObject(log.digests)
-    const { stdout } = await sekali(
-      url,
-      'backup',
-      path.join(directory, 'saved'),
-      '--local',
-      ...(log.env?.SHARD ? ['--shard', log.env.SHARD[0]] : []),
-      '--check',
-    )
-    expect(stdout).toContain(log.digests.last_position.toLocaleString('en-US'))
-  },
-)
+  await expect.poll(() => call(`${url}/stats`), { timeout: 60_000 }).toMatchObject(log.digests)
+  const { stdout } = await sekali(
+    url,
+    'backup',
+    path.join(directory, 'saved'),
+    '--local',
+    ...(log.env?.SHARD ? ['--shard', log.env.SHARD[0]] : []),
+    '--check',
+  )
+  expect(stdout).toContain(log.digests.last_position.toLocaleString('en-US'))
+})
 
 test.for(LOGS.filter(({ answers }) => answers))(
   '$name: the cluster gives the same answers, and can replace a dead member',

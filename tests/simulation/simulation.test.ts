@@ -1,4 +1,4 @@
-// The simulator can fail: each planted bug fits the code, and the canary is caught. scenarios.test.ts hunts more
+// The simulator can fail: each planted bug fits the code, and the canary is caught. scenarios.slow.test.ts hunts more
 // of them. The long runs are `npm run simulate -- --seeds N` and `npm run simulate -- --zoo`.
 
 import { readFileSync } from 'node:fs'

@@ -177,7 +177,7 @@ test('groups, sums, percentiles and patterns equal a naive reading', {
       fc.property(drawnQuery, (query) =>
         compare(query.topic === '*.web' ? web : all, events, query),
       ),
-      { numRuns: volume(25, 300) },
+      { numRuns: volume(10, 300) },
     )
 
   await Promise.all(

@@ -130,28 +130,32 @@ test.runIf(IS_FULL)(
   },
 )
 
-test('a single node with a secret waits too, and the command needs the right to operate', async ({
-  newCluster,
-  directory,
-}) => {
-  const CLIENTS_FILE = path.join(directory, 'clients.json')
-  const tokenWith = async (right: string): Promise<string> => {
-    const { text } = await sekali(['client', 'add', right, '--may', right], { CLIENTS_FILE })
-    return text.trim().split('\n').at(-1)!
-  }
-  const [observer, operator] = [await tokenWith('observe'), await tokenWith('operate')]
-  const cluster = await newCluster({ ...WAITING, count: 1, env: { ...WAITING.env, CLIENTS_FILE } })
-  const words = ['found', '--nodes', cluster.url('n1')]
-  await startWaiting(cluster)
+test.runIf(IS_FULL)(
+  'a single node with a secret waits too, and the command needs the right to operate',
+  async ({ newCluster, directory }) => {
+    const CLIENTS_FILE = path.join(directory, 'clients.json')
+    const tokenWith = async (right: string): Promise<string> => {
+      const { text } = await sekali(['client', 'add', right, '--may', right], { CLIENTS_FILE })
+      return text.trim().split('\n').at(-1)!
+    }
+    const [observer, operator] = [await tokenWith('observe'), await tokenWith('operate')]
+    const cluster = await newCluster({
+      ...WAITING,
+      count: 1,
+      env: { ...WAITING.env, CLIENTS_FILE },
+    })
+    const words = ['found', '--nodes', cluster.url('n1')]
+    await startWaiting(cluster)
 
-  expect(await sekali(words, { SEKALI_TOKEN: observer })).toEqual(result(1, /operate/))
-  expect(await call(cluster, 'n1', '/readyz')).toMatchObject(ADVICE)
-  expect(await sekali(words, { SEKALI_TOKEN: operator })).toEqual(result(0, /is founded: n1/))
-  expect(readFileSync(cluster.logPath('n1'), 'utf8')).toContain('"audit":"found_cluster"')
+    expect(await sekali(words, { SEKALI_TOKEN: observer })).toEqual(result(1, /operate/))
+    expect(await call(cluster, 'n1', '/readyz')).toMatchObject(ADVICE)
+    expect(await sekali(words, { SEKALI_TOKEN: operator })).toEqual(result(0, /is founded: n1/))
+    expect(readFileSync(cluster.logPath('n1'), 'utf8')).toContain('"audit":"found_cluster"')
 
-  await cluster.restart('n1')
-  await expect.poll(() => call(cluster, 'n1', '/readyz')).toMatchObject({ status: 'healthy' })
-})
+    await cluster.restart('n1')
+    await expect.poll(() => call(cluster, 'n1', '/readyz')).toMatchObject({ status: 'healthy' })
+  },
+)
 
 test('each shard is founded, and one that exists is left alone', async ({ newCluster }) => {
   const env = (shard: number) => ({ SHARD: `${shard}/2` })

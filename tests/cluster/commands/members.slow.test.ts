@@ -1,5 +1,5 @@
 // `sekali members` and a sharded client, against nodes in this process whose voters stand still. So a
-// removal never comes to rest here; members.test.ts has real nodes.
+// removal never comes to rest here; tests/failover has real nodes.
 
 import { execFile } from 'node:child_process'
 import { once } from 'node:events'

@@ -19,7 +19,7 @@ import { volume } from '../../volume.ts'
 const COMMAND = path.join(import.meta.dirname, '../../../cluster/commands/push.ts')
 const OLD_SECRET = `whsec_${btoa('0123456789abcdef0123456789abcdef')}`
 const SECRET = `whsec_${btoa('fedcba9876543210fedcba9876543210')}`
-const EVENTS = volume(1_000, 10_000)
+const EVENTS = volume(400, 10_000)
 const TRIAL =
   process.env.PUSH_TRIAL === 'full'
     ? { outageMs: 60_000, options: [], patienceMs: 2_400_000 }

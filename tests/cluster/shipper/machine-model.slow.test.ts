@@ -1,5 +1,5 @@
 // A model of a machine with several logs, and of its cluster. It checks the promise of docs/guides/logs.md.
-// rotations.test.ts looks closer at one log, with half-written lines and copies, and every-file.test.ts at the names of files.
+// rotations.slow.test.ts looks closer at one log, with half-written lines and copies, and every-file.slow.test.ts at the names of files.
 
 import fs from 'node:fs'
 import path from 'node:path'

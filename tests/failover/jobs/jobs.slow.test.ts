@@ -11,7 +11,7 @@ import { nodeOf } from '../../damage/last-copy.ts'
 import { SHORT_LOG, test } from '../../fixture.ts'
 import { IS_FULL, volume } from '../../volume.ts'
 
-const JOBS = volume(3_000, 100_000)
+const JOBS = volume(1_000, 100_000)
 const SPAN_MS = volume(12_000, 120_000)
 const LEAD_MS = volume(4_000, 45_000)
 const PACED_SECONDS = volume(6, 60)

@@ -1,4 +1,4 @@
-// A worker process for jobs.test.ts. It prints how many ms after its time each job arrives.
+// A worker process for jobs.slow.test.ts. It prints how many ms after its time each job arrives.
 
 import { writeSync } from 'node:fs'
 import { Sekali } from '../../../client/index.ts'

@@ -231,30 +231,33 @@ describe('an alert fires', () => {
     expect(wordsOf(await fired)).toMatch(/had \d+(\.\d+)? new leaders/)
   })
 
-  test('when one node of three is lost and another comes back without its disk', async () => {
-    await cluster.waitForAll()
-    await cluster.kill('n2')
-    await cluster.kill('n3')
-    rmSync(cluster.dataDir.nodeDir('n3'), { recursive: true })
-    cluster.start('n3')
+  test.runIf(IS_FULL)(
+    'when one node of three is lost and another comes back without its disk',
+    async () => {
+      await cluster.waitForAll()
+      await cluster.kill('n2')
+      await cluster.kill('n3')
+      rmSync(cluster.dataDir.nodeDir('n3'), { recursive: true })
+      cluster.start('n3')
 
-    const [down, leaderless, suspect, failing] = await Promise.all([
-      prometheus.fires('SekaliNodeDown', { instance: instance('n2') }),
-      prometheus.fires('SekaliNoLeader'),
-      prometheus.fires('SekaliNodeSuspectSoon', { instance: instance('n3') }),
-      prometheus.fires('SekaliPublishesFailSoon', { code: 'no_leader' }),
-    ])
+      const [down, leaderless, suspect, failing] = await Promise.all([
+        prometheus.fires('SekaliNodeDown', { instance: instance('n2') }),
+        prometheus.fires('SekaliNoLeader'),
+        prometheus.fires('SekaliNodeSuspectSoon', { instance: instance('n3') }),
+        prometheus.fires('SekaliPublishesFailSoon', { code: 'no_leader' }),
+      ])
 
-    expect(wordsOf(down)).toContain(instance('n2'))
-    expect(leaderless.labels).toEqual({
-      alertname: 'SekaliNoLeader',
-      job: 'sekali',
-      severity: 'critical',
-    })
-    for (const alert of [leaderless, suspect, failing]) wordsOf(alert)
-  })
+      expect(wordsOf(down)).toContain(instance('n2'))
+      expect(leaderless.labels).toEqual({
+        alertname: 'SekaliNoLeader',
+        job: 'sekali',
+        severity: 'critical',
+      })
+      for (const alert of [leaderless, suspect, failing]) wordsOf(alert)
+    },
+  )
 
-  test('and is over when the node is back', async () => {
+  test.runIf(IS_FULL)('and is over when the node is back', async () => {
     cluster.start('n2')
     await cluster.waitForAll()
 

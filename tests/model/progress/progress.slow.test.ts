@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
 import { expect, onTestFinished, test } from 'vitest'
-import { drawn, volume } from '../../volume.ts'
+import { drawn, IS_FULL, volume } from '../../volume.ts'
 
 async function outcomeWith(edits, ofBacklogs = false) {
   const workerData = { edits, ofBacklogs, seeds: ofBacklogs ? volume(3, 40) : volume(20, 400) }
@@ -34,7 +34,7 @@ test('groups that read ahead leave room for a redrive, a replay and a scheduled 
   expect(await outcomeWith([], true)).toEqual({ violation: null, remedies: ['repeat redrive'] })
 })
 
-test('it finds the planted bug: reading ahead takes all room', async () => {
+test.runIf(IS_FULL)('it finds the planted bug: reading ahead takes all room', async () => {
   const file = 'node/capabilities/queue/local/waiting-workers.ts'
   const edit = { file, find: 'roomForNew(group, aheadBytes)', put: 'roomForNew(group)' }
 
@@ -136,7 +136,7 @@ test.for(
         violation: 'does not load',
       },
     ],
-    2,
+    1,
   ),
 )('it finds the planted bug: $bug', async ({ file, find, put, violation }) => {
   const outcome = await outcomeWith([{ file: `node/capabilities/queue/${file}`, find, put }])

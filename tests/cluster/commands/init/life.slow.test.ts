@@ -11,6 +11,7 @@ import { isShown } from '../../../docs/doc-shell.ts'
 import { commandsOf, pages } from '../../../docs/pages.ts'
 import { test } from '../../../fixture.ts'
 import { hostOf, Machines } from '../../../machines/machines.ts'
+import { IS_FULL } from '../../../volume.ts'
 
 const COMMANDS_MAX = 12
 const AS_OPERATOR = '. production/operator.env\n'
@@ -161,17 +162,17 @@ test('install.sh fails for a node that would not run, or does not', async ({
   await expect(install()).rejects.toThrow('the service would not find node')
 })
 
-test('a restore after a mistaken founding says that it has not happened', async ({
-  directory,
-  ports,
-}) => {
-  const machines = machinesIn(directory, ports.basePort)
-  const init = `npx sekali init production --hosts ${hostOf(1)}:${ports.basePort}`
-  await machines.run(`${await machines.run(init)}mkdir backup`)
+test.runIf(IS_FULL)(
+  'a restore after a mistaken founding says that it has not happened',
+  async ({ directory, ports }) => {
+    const machines = machinesIn(directory, ports.basePort)
+    const init = `npx sekali init production --hosts ${hostOf(1)}:${ports.basePort}`
+    await machines.run(`${await machines.run(init)}mkdir backup`)
 
-  await machines.run(await machines.run(machines.blocksOf('backup')[1]!))
+    await machines.run(await machines.run(machines.blocksOf('backup')[1]!))
 
-  await expect
-    .poll(() => readFileSync(machines.pathOn(1, 'journal'), 'utf8'))
-    .toMatch(/empty DATA_DIR.*the backup was not restored/)
-})
+    await expect
+      .poll(() => readFileSync(machines.pathOn(1, 'journal'), 'utf8'))
+      .toMatch(/empty DATA_DIR.*the backup was not restored/)
+  },
+)

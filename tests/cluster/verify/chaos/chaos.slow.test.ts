@@ -15,7 +15,7 @@ import { faultsFound, type Report } from '../../../../cluster/verify/chaos/repor
 import { runChaos } from '../../../../cluster/verify/chaos/run.ts'
 import { liveLine } from '../../../../cluster/verify/chaos/view.ts'
 import { LedgerFile } from '../../../../cluster/verify/ledger/ledger-file.ts'
-import { drawn } from '../../../volume.ts'
+import { IS_FULL } from '../../../volume.ts'
 import { Liar } from './liar.ts'
 
 const { basePort: BASE_PORT } = await leasePorts()
@@ -123,7 +123,7 @@ describe('kill-leader', () => {
   })
 })
 
-test.each(drawn(['worker', 'client'], 1))(
+test.runIf(IS_FULL).each(['worker', 'client'])(
   'an exception in a %s of the harness ends the run without a verdict',
   async (part) => {
     const plant = `--import=${new URL(`broken-harness.mjs?${part}`, import.meta.url)}`

@@ -1,4 +1,4 @@
-// A reader for garbage.test.ts. Only a major collection frees what it leaves behind.
+// A reader for garbage.slow.test.ts. Only a major collection frees what it leaves behind.
 
 const litter: WeakRef<Uint8Array>[] = []
 

@@ -1,4 +1,4 @@
-// The cost of `where`, and its numbers. Its other results are compared with a plain scan in search.test.ts.
+// The cost of `where`, and its numbers. Its other results are compared with a plain scan in search.slow.test.ts.
 
 import { expect, test } from 'vitest'
 import { digitsOf } from '../../../../client/contract/digits.ts'

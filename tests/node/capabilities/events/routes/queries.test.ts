@@ -1,4 +1,4 @@
-// `q`, `sort=time`, GET /fields and `by=level`. search.test.ts of the state machine compares them with a plain scan.
+// `q`, `sort=time`, GET /fields and `by=level`. search.slow.test.ts of the state machine compares them with a plain scan.
 
 import { expect, test } from 'vitest'
 import { cursorText } from '../../../../../client/contract/query/time-cursor.mjs'

@@ -1,5 +1,5 @@
 // What the replicated queue decides, case by case. The invariants over any order of requests stand
-// in queue-properties.test.ts.
+// in queue-properties.slow.test.ts.
 
 import { describe, expect, test } from 'vitest'
 import { deadAfter } from '../../../../../node/capabilities/queue/local/dead-list.ts'

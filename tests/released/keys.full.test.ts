@@ -6,9 +6,9 @@ import { writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { expect } from 'vitest'
+import { nodeProgram } from '../../cluster/local/node-program.ts'
 import { KEYS_LOG_FORMAT } from '../../node/machine/formats/log-format.ts'
 import { test } from '../fixture.ts'
-import { nodeWithShortFormatWait } from '../short-format-wait.ts'
 import { call } from './content.ts'
 import { codeOf, ROOT } from './releases.ts'
 
@@ -50,7 +50,7 @@ const untilSwitched = (url: string) =>
 
 test('a job keeps the key that 0.8 has given it', async ({ directory, newCluster }) => {
   const oldCode = codeOf(RELEASE, directory)
-  const [OLD, NEW] = [path.join(oldCode, 'node/main.ts'), nodeWithShortFormatWait()]
+  const [OLD, NEW] = [path.join(oldCode, 'node/main.ts'), nodeProgram()]
   const [entry, HOOKS_FILE, backup] = ['entry.mjs', 'hooks.json', 'backup'].map((name) =>
     path.join(directory, name),
   )
