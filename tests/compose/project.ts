@@ -124,10 +124,6 @@ export class ComposeProject {
     await docker(command, await this.container(service))
   }
 
-  /**
-   * The engine cannot freeze a container ("unable to freeze") while a process starts in it, and a
-   * health check starts every 5 s. So it is asked until the container is paused.
-   */
   /** No peer reaches it any more; its clients do. */
   async cutOff(service: Service): Promise<void> {
     await docker('network', 'disconnect', `${this.name}_peers`, await this.container(service))

@@ -12,7 +12,7 @@ import { until } from '../cluster/follow-world.ts'
 import { type Cluster, SHORT_LOG, test } from '../fixture.ts'
 import { idsIn } from '../node/capabilities/retention/tools.ts'
 import { newDirectory, restored } from '../node/data-dir/restore/tools.ts'
-import { drawn } from '../volume.ts'
+import { drawn, IS_FULL } from '../volume.ts'
 
 let cluster: Cluster
 let fillers = 0
@@ -96,43 +96,44 @@ test.for(
   await order('next')
 })
 
-test('a rescue stops before an entry that meets a damaged id, and goes on from its backup', async ({
-  newCluster,
-}) => {
-  const folder = newFolder()
-  await start(newCluster, 1)
-  await order('paid-4710')
-  // A table block is damaged as a whole, so these keep the id apart from the newer keys.
-  for (const topic of ['aaaaaa', 'zzzzzz']) {
-    const ids = Array.from({ length: 100 }, (_, number) => `${number}-${'y'.repeat(100)}`)
-    await post(
-      '/publish',
-      ids.map((event_id) => ({ topic, event_id })),
-    )
-  }
-  await backup({ url: cluster.url('n1') }, folder)
-  await order('saved')
-  await compactPast(await indexAt('n1', 'last'), ['n1'])
-  await cluster.stop('n1')
-  cluster.start('n1')
-  await cluster.waitForAll()
-  await post('/publish', { topic: 'after.checkpoint', event_id: 'before' })
-  for (const id of ['paid-4710', 'behind']) await order(id)
-  await cluster.kill('n1', 'SIGKILL')
-  flipBit('n1', new RegExp(`paid-4710${'\x01'}.{20}`, 'gs'))
+test.runIf(IS_FULL)(
+  'a rescue stops before an entry that meets a damaged id, and goes on from its backup',
+  async ({ newCluster }) => {
+    const folder = newFolder()
+    await start(newCluster, 1)
+    await order('paid-4710')
+    // A table block is damaged as a whole, so these keep the id apart from the newer keys.
+    for (const topic of ['aaaaaa', 'zzzzzz']) {
+      const ids = Array.from({ length: 100 }, (_, number) => `${number}-${'y'.repeat(100)}`)
+      await post(
+        '/publish',
+        ids.map((event_id) => ({ topic, event_id })),
+      )
+    }
+    await backup({ url: cluster.url('n1') }, folder)
+    await order('saved')
+    await compactPast(await indexAt('n1', 'last'), ['n1'])
+    await cluster.stop('n1')
+    cluster.start('n1')
+    await cluster.waitForAll()
+    await post('/publish', { topic: 'after.checkpoint', event_id: 'before' })
+    for (const id of ['paid-4710', 'behind']) await order(id)
+    await cluster.kill('n1', 'SIGKILL')
+    flipBit('n1', new RegExp(`paid-4710${'\x01'}.{20}`, 'gs'))
 
-  cluster.start('n1', { RESCUE: 'on', RESCUE_FROM: folder })
-  const [exit] = await once(cluster, 'exited')
-  expect([exit.code, outputOf('n1')]).toEqual([2, expect.stringContaining('Take a newer backup')])
+    cluster.start('n1', { RESCUE: 'on', RESCUE_FROM: folder })
+    const [exit] = await once(cluster, 'exited')
+    expect([exit.code, outputOf('n1')]).toEqual([2, expect.stringContaining('Take a newer backup')])
 
-  await rescue('n1', folder)
-  expect(outputOf('n1')).toContain('damage stops the rescue')
-  expect(await ordersIn(folder)).toEqual(['paid-4710', 'saved'])
-  expect(await idsIn(await restored(folder), '?topic=after.checkpoint')).toEqual(['before'])
+    await rescue('n1', folder)
+    expect(outputOf('n1')).toContain('damage stops the rescue')
+    expect(await ordersIn(folder)).toEqual(['paid-4710', 'saved'])
+    expect(await idsIn(await restored(folder), '?topic=after.checkpoint')).toEqual(['before'])
 
-  await rescue('n1', folder, { RESCUE_FROM: folder })
-  expect(await ordersIn(folder)).toEqual(['paid-4710', 'saved', 'behind'])
-})
+    await rescue('n1', folder, { RESCUE_FROM: folder })
+    expect(await ordersIn(folder)).toEqual(['paid-4710', 'saved', 'behind'])
+  },
+)
 
 test('a backup and the log replace a store that does not open, with all erasures', async ({
   newCluster,
@@ -157,29 +158,30 @@ test('a backup and the log replace a store that does not open, with all erasures
   expect(readFileSync(path.join(stateOf('n1'), 'CURRENT'), 'utf8')).toBe('torn')
 })
 
-test('an intact store that no log reaches is continued from a quarantined one', async ({
-  newCluster,
-}) => {
-  const folder = newFolder()
-  await start(newCluster, 3)
-  await post('/publish', { topic: 'orders', event_id: 'old', payload: { text: 'STRUCK' } })
-  await compactPast(await indexAt('n1', 'last'), cluster.ids)
-  await untilOk('n3', '/events/orders/old?consistency=linearizable')
-  await cluster.stop('n3')
-  await order('new')
-  await compactPast(await indexAt('n1', 'last'), ['n1', 'n2'])
-  for (const id of ['n1', 'n2']) await cluster.stop(id)
-  flipBit('n1', /STRUCK/g)
-  cluster.start('n1')
-  await untilOk('n1', '/livez')
-  expect((await get('n1', '/events/orders/old'))?.status).toBe(503)
-  await until('the store is in quarantine', () => existsSync(`${stateOf('n1')}.damaged`))
-  await cluster.stop('n1')
+test.runIf(IS_FULL)(
+  'an intact store that no log reaches is continued from a quarantined one',
+  async ({ newCluster }) => {
+    const folder = newFolder()
+    await start(newCluster, 3)
+    await post('/publish', { topic: 'orders', event_id: 'old', payload: { text: 'STRUCK' } })
+    await compactPast(await indexAt('n1', 'last'), cluster.ids)
+    await untilOk('n3', '/events/orders/old?consistency=linearizable')
+    await cluster.stop('n3')
+    await order('new')
+    await compactPast(await indexAt('n1', 'last'), ['n1', 'n2'])
+    for (const id of ['n1', 'n2']) await cluster.stop(id)
+    flipBit('n1', /STRUCK/g)
+    cluster.start('n1')
+    await untilOk('n1', '/livez')
+    expect((await get('n1', '/events/orders/old'))?.status).toBe(503)
+    await until('the store is in quarantine', () => existsSync(`${stateOf('n1')}.damaged`))
+    await cluster.stop('n1')
 
-  await rescue('n3', folder)
-  renameSync(stateOf('n1'), path.join(newDirectory(), 'state'))
-  renameSync(`${stateOf('n1')}.damaged`, stateOf('n1'))
-  await rescue('n1', folder)
+    await rescue('n3', folder)
+    renameSync(stateOf('n1'), path.join(newDirectory(), 'state'))
+    renameSync(`${stateOf('n1')}.damaged`, stateOf('n1'))
+    await rescue('n1', folder)
 
-  expect(await ordersIn(folder)).toEqual(['old', 'new'])
-})
+    expect(await ordersIn(folder)).toEqual(['old', 'new'])
+  },
+)

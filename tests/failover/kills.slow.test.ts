@@ -11,7 +11,7 @@ import type { NodeClient } from '../../cluster/commands/common/node-client.ts'
 import { until } from '../cluster/follow-world.ts'
 import { compare } from '../cluster/load.ts'
 import { SHORT_LOG, test } from '../fixture.ts'
-import { drawn, volume } from '../volume.ts'
+import { volume } from '../volume.ts'
 
 const KILLS = Number(process.env.KILLS ?? volume(5, 15))
 const MOMENT_MS_MAX = 15_000
@@ -82,7 +82,7 @@ async function keptBy(client: NodeClient): Promise<Set<string>> {
   return ids
 }
 
-test.concurrent.for(drawn([1, 3], 1))(
+test.concurrent.for(volume([3], [1, 3]))(
   `%i nodes survive ${KILLS} kills`,
   { timeout: (KILLS + 10) * 60_000 },
   async (count, { newCluster, teardown }) => {

@@ -223,21 +223,18 @@ test.runIf(IS_FULL)(
   },
 )
 
-test.runIf(IS_FULL)(
-  'a test cluster cuts the links to nodes that were added',
-  async ({ expect }) => {
-    await using cluster = await startCluster({ nodes: 3 })
-    const added = await cluster.add()
-    await cluster.remove('n1')
-    const leaderOfAdded = async () =>
-      ((await (await fetch(`${cluster.nodes.at(-1)}/stats`)).json()) as { leader_id: unknown })
-        .leader_id
+test('a test cluster cuts the links to nodes that were added', async ({ expect }) => {
+  await using cluster = await startCluster({ nodes: 3 })
+  const added = await cluster.add()
+  await cluster.remove('n1')
+  const leaderOfAdded = async () =>
+    ((await (await fetch(`${cluster.nodes.at(-1)}/stats`)).json()) as { leader_id: unknown })
+      .leader_id
 
-    await cluster.partition(added)
-    await expect.poll(leaderOfAdded).toBeNull()
-    await cluster.heal()
+  await cluster.partition(added)
+  await expect.poll(leaderOfAdded).toBeNull()
+  await cluster.heal()
 
-    expect([added, cluster.nodes.length]).toEqual(['n4', 3])
-    expect(await leaderOfAdded()).not.toBeNull()
-  },
-)
+  expect([added, cluster.nodes.length]).toEqual(['n4', 3])
+  expect(await leaderOfAdded()).not.toBeNull()
+})

@@ -1,7 +1,7 @@
 // The rules of the house, as functions over the texts of the source files: which folder may import which,
 // what the core must not even name, how long functions may be, and that each file says first what it is for.
 //
-// Judges texts only, so that layering.test.ts can plant violations and see them caught. dependency-cruiser
+// Judges texts only, so that layering.slow.test.ts can plant violations and see them caught. dependency-cruiser
 // (42 more packages) does not see the import of a computed name, and the other rules need this parse anyway.
 
 import path from 'node:path'

@@ -29,7 +29,16 @@ test('each folder with tests that `npm test` leaves out is a part of CI', () => 
   const script = readFileSync(path.join(ROOT, '.ci/run'), 'utf8').replaceAll(/^ *#.*/gm, '')
   const [, gate, onlyFull] = /^everything\(\) \{(.*)\|\| run (.*?)\n\}/ms.exec(script)
   const partsIn = (text) => new Set(text.match(/[a-z]+/g))
+  const arms = readFileSync(path.join(ROOT, '.ci/part'), 'utf8').matchAll(
+    /^ {2}([a-z |]+)\)(.*?);;/gms,
+  )
+  const withVitest = partsIn(
+    [...arms]
+      .flatMap(([, names, commands]) => (commands.includes('slow_tests') ? names : []))
+      .join(),
+  )
+  const runBy = (text) => partsIn(text).intersection(withVitest)
 
-  expect(foldersOf('**/*.slow.test.ts').difference(partsIn(gate))).toEqual(new Set())
-  expect(foldersOf('**/*.full.test.ts').difference(partsIn(gate + onlyFull))).toEqual(new Set())
+  expect(foldersOf('**/*.slow.test.ts').difference(runBy(gate))).toEqual(new Set())
+  expect(foldersOf('**/*.full.test.ts').difference(runBy(gate + onlyFull))).toEqual(new Set())
 })

@@ -11,7 +11,7 @@ import { expect, test } from 'vitest'
 import { TEXT_FORMATS } from '../../client/contract/logs/log-formats.ts'
 import { ACCESS_LOG_FORMAT, KNOWN_FORMATS } from '../../client/contract/logs/time-formats.ts'
 import { PREVIOUS } from '../released/releases.ts'
-import { volume } from '../volume.ts'
+import { IS_FULL, volume } from '../volume.ts'
 
 const ROOT = path.join(import.meta.dirname, '../..')
 /** Its expression is made of a query: at most 48 literal bytes, without a quantifier. */
@@ -95,7 +95,7 @@ test('the check tells a quadratic expression from a linear one', async () => {
 test('every regular expression of the product is linear', async () => {
   const files = globSync('{raft,node,client,cluster}/**/*.{ts,mjs}', { cwd: ROOT })
   const expressions = [...files.flatMap(expressionsIn), ...COMPILED]
-  const released = volume(releasedFiles(), new Set())
+  const released = IS_FULL ? new Set() : releasedFiles()
   const isDue = ({ place }) =>
     place.includes(':')
       ? !released.has(place.split(':')[0])

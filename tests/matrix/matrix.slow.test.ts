@@ -1,13 +1,13 @@
 // The matrix of faults: while one of three real nodes is faulty, every call of every client goes on
 // within its bound, and afterwards all values are right. It prints the longest pauses.
 //
-// The clients of several ways share one run of a fault. The small volume draws two faults, and the full
-// one has all faults with all ways.
+// The clients of several ways share one run of a fault. The small volume has a frozen leader and one
+// drawn fault, and the full one has all faults with all ways.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, onTestFailed, vi } from 'vitest'
 import { test } from '../fixture.ts'
-import { drawn, IS_FULL, volume } from '../volume.ts'
+import { drawn, rowsOf, volume } from '../volume.ts'
 import { FAULTS, type Fault } from './faults.ts'
 import { type Pause, tableOf } from './pauses.ts'
 import { Stage, TOKENS } from './stage.ts'
@@ -45,9 +45,11 @@ vi.stubEnv('SEKALI_TOKEN', TOKENS.test)
 beforeAll(installDependencies)
 afterAll(() => console.log(`${tableOf(pauses, 'fault')}\n\n${tableOf(pauses, 'way')}`))
 
-const DUE = Object.entries(FAULTS).filter(([, { ways }]) => IS_FULL || ways.length > 0)
+const OTHERS = Object.keys(FAULTS).filter(
+  (name) => name !== 'frozen' && FAULTS[name].ways.length > 0,
+)
 
-for (const [name, fault] of drawn(DUE, 2)) {
+for (const [name, fault] of rowsOf(FAULTS, ['frozen', ...drawn(OTHERS, 1)])) {
   const ways = volume(fault.ways, Object.keys(WAYS) as Way[])
 
   test(`${name}: ${ways.join(', ')}`, async ({ directory, ports, newCluster }) => {

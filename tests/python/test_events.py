@@ -145,14 +145,19 @@ def test_a_member_of_an_enum_is_read_as_it_was_published(client, topic):
 
 
 def test_a_node_that_refuses_the_host_name_is_passed_over(nodes, topic):
+    misnamed = []
+
     class Misnamed(httpx.HTTPTransport):
         def handle_request(self, request):
-            if request.url.port == httpx.URL(nodes[0]).port:
+            if request.url.host == "localhost":
                 request.headers["host"] = "n1.example.com"
+                misnamed.append(request)
             return super().handle_request(request)
 
-    with sekali.Sekali(nodes, transport=Misnamed()) as client:
+    first = nodes[0].replace("127.0.0.1", "localhost")
+    with sekali.Sekali([first, nodes[-1]], transport=Misnamed()) as client:
         assert client.publish(topic).position
+    assert misnamed
 
 
 def test_a_second_event_loop_is_refused_before_anything_is_sent(client, nodes, topic):

@@ -59,7 +59,9 @@ def test_the_fastapi_example_runs_in_a_new_environment(client, nodes, topic, tmp
 
 
 def test_the_first_example_prints_what_it_says(nodes):
-    code = re.sub(r"http://127.0.0.1:800(\d)", lambda n: nodes[int(n[1]) % len(nodes)], example("first.py"))
+    code = re.sub(
+        r"http://127.0.0.1:800(\d)", lambda n: nodes[int(n[1]) % len(nodes)], example("first.py")
+    )
 
     with python(nodes, "-c", code, stdout=subprocess.PIPE) as program:
         assert re.fullmatch(r"accepted\nduplicate\n\d+ {'total': 42}\n", program.communicate()[0])

@@ -6,7 +6,6 @@ import path from 'node:path'
 import { NEWEST_LOG_FORMAT } from '../../node/machine/formats/log-format.ts'
 import { test } from '../fixture.ts'
 import { plainEvent, plainMatch } from '../node/machine/search/plain-scan.ts'
-import { nodeWithShortFormatWait } from '../short-format-wait.ts'
 import { IS_FULL, volume } from '../volume.ts'
 import { call, contentOf, eventsOf, isAtRest, publishAll } from './content.ts'
 import { groupsOf, workOnGroups } from './groups.ts'
@@ -31,7 +30,7 @@ function queriesFor({ topic, source, timestamp, texts, fields }) {
   ]
 }
 
-// Side by side, because a conversion takes pauses.
+// Side by side: a cluster in the format of the last release waits a minute before it raises it.
 test.concurrent.for(ARCHIVES)(
   'the $kind of $release',
   async ({ release, kind }, { expect, directory, newCluster }) => {
@@ -43,7 +42,7 @@ test.concurrent.for(ARCHIVES)(
         ? { data: directory }
         : { env: { RESTORE_FROM: path.join(directory, 'backup') } }
 
-    const cluster = await newCluster({ count: 1, entry: nodeWithShortFormatWait(), ...source })
+    const cluster = await newCluster({ count: 1, ...source })
 
     const [url] = cluster.urls
     expect(await contentOf(url)).toEqual(expected)

@@ -30,7 +30,7 @@ const OF_FEATURES = [
 const OTHERS = Object.keys(SCENARIOS).filter((name) => !OF_FEATURES.includes(name))
 const SECONDS = 60
 
-const RUNS = [...drawn(OF_FEATURES, 7), ...drawn(OTHERS, 4)].flatMap((name) =>
+const RUNS = [...OF_FEATURES, ...drawn(OTHERS, 3)].flatMap((name) =>
   SEEDS.map((seed) => [name, seed]),
 )
 

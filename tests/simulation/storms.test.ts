@@ -4,10 +4,15 @@ import { expect, test } from 'vitest'
 import { volume } from '../volume.ts'
 import { runSeed } from './run/run-seed.ts'
 
-const SEEDS = Array.from({ length: volume(2, 40) }, (_, place) => place + 1)
+const FIRST = Array.from({ length: volume(2, 40) }, (_, place) => [place + 1, 30])
+/** These have found bugs. They repeat that run only until the simulator draws other plans. */
+const FINDERS = [152_788_130, 198_375_799, 198_377_223, 98_549_442].map((seed) => [seed, 60])
 
-test.each(SEEDS)('npm run simulate -- --seed %i --seconds 30', async (seed) => {
-  const { failure } = await runSeed({ seed, seconds: 30, overrides: {} })
+test.each([...FIRST, ...volume([], FINDERS)])(
+  'npm run simulate -- --seed %i --seconds %i',
+  async (seed, seconds) => {
+    const { failure } = await runSeed({ seed, seconds, overrides: {} })
 
-  expect(failure?.message).toBeUndefined()
-})
+    expect(failure?.message).toBeUndefined()
+  },
+)

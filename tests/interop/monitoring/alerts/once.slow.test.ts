@@ -61,6 +61,10 @@ function live(alert, tamper = (text) => text) {
   return run(program('promtool', 'prometheus'), ['test', 'rules', 'test.yml'], { cwd })
 }
 
+test('each alert has an incident', () => {
+  expect(Object.keys(INCIDENTS).sort()).toEqual(alerts.toSorted())
+})
+
 test.each(drawn(alerts, 8))(
   '%s is silent on the healthy day, fires once in the incident, and ends',
   async (alert) => {
