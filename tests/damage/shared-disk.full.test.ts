@@ -12,11 +12,10 @@ import { until } from '../cluster/follow-world.ts'
 import { compare, expectAllStored, Load, newId } from '../cluster/load.ts'
 import { test } from '../fixture.ts'
 import { program } from '../programs.ts'
-import { volume } from '../volume.ts'
 import { nodeOf } from './last-copy.ts'
 
 const MIB = 1024 * 1024
-const ROUNDS = volume(1, 20)
+const ROUNDS = 20
 
 program('unshare', 'util-linux')
 

@@ -8,11 +8,10 @@ import path from 'node:path'
 import { expect } from 'vitest'
 import type { NodeEnv } from '../../cluster/local/processes.ts'
 import { directoryOfFile, test } from '../fixture.ts'
-import { volume } from '../volume.ts'
 import { SteadyLoad } from './steady-load.ts'
 
 const CLIENT = path.join(import.meta.dirname, '../../cluster/commands/client.ts')
-const PER_SECOND = volume(30, 1_000)
+const PER_SECOND = 1_000
 const OPERATOR = 'token-of-the-operator'
 
 const directory = directoryOfFile()

@@ -11,7 +11,6 @@ import { beforeAll, expect, onTestFinished, test } from 'vitest'
 import { breachesOf, linesIn, logsIn } from '../cluster/shipper/accounts.ts'
 import { clusterOfFile, directoryOfFile } from '../fixture.ts'
 import { program, run } from '../programs.ts'
-import { volume } from '../volume.ts'
 
 const SEKALI = path.join(import.meta.dirname, '../../cluster/sekali.mjs')
 const SERVICE = path.join(import.meta.dirname, 'rolling-service.ts')
@@ -23,7 +22,7 @@ const NPM_PACKAGES = [
 ]
 const LOGGERS = ['winston by date', 'winston by size', 'winston by size, zipped', 'pino-roll']
 const DIRECTIVES = ['create compress delaycompress', 'copytruncate compress']
-const STOPS = volume(1, 4)
+const STOPS = 4
 const PACE_MS = 30
 
 const directory = directoryOfFile()

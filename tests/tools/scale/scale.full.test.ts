@@ -6,23 +6,19 @@ import path from 'node:path'
 import { promisify } from 'node:util'
 import { expect } from 'vitest'
 import { test } from '../../fixture.ts'
-import { IS_FULL, rowsOf } from '../../volume.ts'
 import { WAYS } from './ways.ts'
 
 const MAIN = path.join(import.meta.dirname, 'main.ts')
 
-test.runIf(IS_FULL)(
-  'it gets the right results from the wide lines of many services',
-  async ({ directory }) => {
-    const options = ['--data', directory, '--shape', 'platform', '--lines', '5000']
+test('it gets the right results from the wide lines of many services', async ({ directory }) => {
+  const options = ['--data', directory, '--shape', 'platform', '--lines', '5000']
 
-    expect((await promisify(execFile)(process.execPath, [MAIN, ...options])).stdout).toContain(
-      'a UUID',
-    )
-  },
-)
+  expect((await promisify(execFile)(process.execPath, [MAIN, ...options])).stdout).toContain(
+    'a UUID',
+  )
+})
 
-test.for(rowsOf(WAYS, ['lines']))(
+test.for(Object.entries(WAYS))(
   'it measures a store that is filled by %s, and continues an interrupted fill',
   async ([way], { directory }) => {
     const run = (lines) =>
@@ -44,7 +40,7 @@ test.for(rowsOf(WAYS, ['lines']))(
   },
 )
 
-test.runIf(IS_FULL)('it measures a start after a kill, and a purge', async ({ directory }) => {
+test('it measures a start after a kill, and a purge', async ({ directory }) => {
   const options = ['--data', directory, '--lines', '20000', '--upkeep']
 
   const { stdout } = await promisify(execFile)(process.execPath, [MAIN, ...options])
