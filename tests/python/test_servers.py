@@ -109,3 +109,22 @@ else:
 
     with python(plain_ports, "-c", code, stderr=subprocess.PIPE) as program:
         assert "[SSL" in program.communicate()[1]
+
+
+def test_a_record_is_stored_although_its_rq_job_ends_right_after_it(client, nodes, topic):
+    """The real RQ may take longer to end a job than the handler waits for more records."""
+    job = (
+        "import logging, os, sekali\n"
+        f"logging.root.addHandler(sekali.LogHandler(topic={topic!r}))\n"
+        "if os.fork() == 0:\n"
+        "    os.environ['RQ_JOB_ID'] = '1'\n"
+        "    logging.error('last')\n"
+        "    os._exit(0)\n"
+        "os.wait()\n"
+    )
+
+    with python(nodes, "-c", job) as worker:
+        assert worker.wait(PATIENCE_SECONDS) == 0
+
+    events = client.events(topic, consistency="linearizable")
+    assert [each.payload["message"] for each in events] == ["last"]
