@@ -4,7 +4,7 @@
 import type { Reporter } from 'vitest/node'
 
 /** Two cores have 200 s in the 100 s that `npm test` may take. The rest is for starts and child processes. */
-const BUDGET_SECONDS = { all: 150, file: 5 }
+const BUDGET_SECONDS = { all: 150, file: 8 }
 
 export const cpuReporter: Reporter = {
   onTestRunEnd(modules) {

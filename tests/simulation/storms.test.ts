@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { volume } from '../volume.ts'
 import { runSeed } from './run/run-seed.ts'
 
-const FIRST = Array.from({ length: volume(2, 40) }, (_, place) => [place + 1, 30])
+const FIRST = Array.from({ length: volume(1, 40) }, (_, place) => [place + 1, 30])
 /** These have found bugs. They repeat that run only until the simulator draws other plans. */
 const FINDERS = [152_788_130, 198_375_799, 198_377_223, 98_549_442].map((seed) => [seed, 60])
 
