@@ -2,7 +2,7 @@
 //
 // Two bugs need a timing that 500 seeds do not reach, so tests in tests/node/capabilities/events/store/ force it:
 // a step of the purge goes on while the store is emptied (purge.test.ts), and a step of a deletion is
-// not durable before the next (deletion.test.ts).
+// not durable before the next (deletion.slow.test.ts).
 
 import { node, type Plant, raft } from './plant.ts'
 

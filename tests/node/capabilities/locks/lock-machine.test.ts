@@ -1,5 +1,5 @@
 // What the replicated locks decide, case by case. The invariants over any order of requests stand in
-// lock-properties.test.ts.
+// lock-properties.slow.test.ts.
 
 import { describe, expect, test } from 'vitest'
 import { LockMachine } from '../../../../node/capabilities/locks/lock-machine.ts'
