@@ -102,7 +102,10 @@ const slow: TestUserConfig = {
 const coverage: TestUserConfig = {
   maxWorkers: 2,
   ...patience,
-  include: ['tests/raft/**/*.test.ts', 'tests/simulation/{example,storms,scenarios.slow}.test.ts'],
+  include: [
+    'tests/raft/**/*.test.ts',
+    'tests/simulation/{example,storms,scenarios.slow,crash-points.slow}.test.ts',
+  ],
   coverage: {
     enabled: true,
     provider: 'v8',

@@ -163,41 +163,40 @@ test.runIf(IS_FULL)(
   },
 )
 
-test.runIf(IS_FULL)(
-  'the steps for all nodes begin a new history with higher tokens, and those for one keep it',
-  async ({ newCluster }) => {
-    const { cluster, nodes, newest, rollBack } = await withSnapshots(newCluster)
-    const lostToken = await tokenAt(newest)
-    await order(newest, 'after the snapshots')
-    const history = (await newest.get(ORDERS)).headers.get(HEADERS.history) ?? FIRST_HISTORY
-    await rollBack(...nodes)
+test('the steps for all nodes begin a new history with higher tokens, and those for one keep it', async ({
+  newCluster,
+}) => {
+  const { cluster, nodes, newest, rollBack } = await withSnapshots(newCluster)
+  const lostToken = await tokenAt(newest)
+  await order(newest, 'after the snapshots')
+  const history = (await newest.get(ORDERS)).headers.get(HEADERS.history) ?? FIRST_HISTORY
+  await rollBack(...nodes)
 
-    const logs = []
-    for (const node of nodes) {
-      cluster.start(node.id, { RESCUE: 'on' })
-      await node.untilOk('/livez')
-      logs.push({ node, ...(await node.json('/stats')).node.last_entry })
-    }
-    logs.sort((one, other) => other.term - one.term || other.index - one.index)
-    const saved = newFolder()
-    await backup(logs[0].node, saved, { consistency: 'local' })
-    for (const { id, folder } of nodes) {
-      await cluster.stop(id)
-      renameSync(folder, `${folder}.aside`)
-    }
-    for (const { id } of nodes) cluster.start(id, { RESTORE_FROM: saved })
-    for (const node of nodes) await node.untilOk('/readyz')
+  const logs = []
+  for (const node of nodes) {
+    cluster.start(node.id, { RESCUE: 'on' })
+    await node.untilOk('/livez')
+    logs.push({ node, ...(await node.json('/stats')).node.last_entry })
+  }
+  logs.sort((one, other) => other.term - one.term || other.index - one.index)
+  const saved = newFolder()
+  await backup(logs[0].node, saved, { consistency: 'local' })
+  for (const { id, folder } of nodes) {
+    await cluster.stop(id)
+    renameSync(folder, `${folder}.aside`)
+  }
+  for (const { id } of nodes) cluster.start(id, { RESTORE_FROM: saved })
+  for (const node of nodes) await node.untilOk('/readyz')
 
-    expect(await ordersAt(nodes[0])).toEqual(['early', 'paid'])
-    expect(await tokenAt(nodes[0])).toBeGreaterThan(lostToken)
-    const read = await nodes[0].json(`${ORDERS}&after=3&history=${history}`)
-    expect(read).toMatchObject({ code: 'history_changed', shared_position: 2 })
+  expect(await ordersAt(nodes[0])).toEqual(['early', 'paid'])
+  expect(await tokenAt(nodes[0])).toBeGreaterThan(lostToken)
+  const read = await nodes[0].json(`${ORDERS}&after=3&history=${history}`)
+  expect(read).toMatchObject({ code: 'history_changed', shared_position: 2 })
 
-    await order(nodes[0], 'later')
-    await cluster.kill(newest.id, 'SIGKILL')
-    rmSync(newest.folder, { recursive: true })
-    cluster.start(newest.id)
-    await newest.untilOk('/readyz')
-    expect(await ordersAt(newest)).toEqual(['early', 'paid', 'later'])
-  },
-)
+  await order(nodes[0], 'later')
+  await cluster.kill(newest.id, 'SIGKILL')
+  rmSync(newest.folder, { recursive: true })
+  cluster.start(newest.id)
+  await newest.untilOk('/readyz')
+  expect(await ordersAt(newest)).toEqual(['early', 'paid', 'later'])
+})
