@@ -107,58 +107,58 @@ test
     },
   )
 
-test
-  .runIf(IS_FULL)
-  .concurrent(
-    '`start` grows the data of one node, and remembers who was removed',
-    async ({ expect, directory, ports, teardown }) => {
-      unpack(RELEASE, 'store', directory)
-      const { basePort } = ports
-      const common = ['--data', directory, '--base-port', String(basePort)]
-      const start = (...more: string[]) => {
-        const child = spawn(process.execPath, [
-          path.join(ROOT, 'cluster', 'commands', 'start.ts'),
-          ...common,
-          ...more,
-        ])
-        const ended = once(child, 'close')
-        let text = ''
-        child.stdout.on('data', (data) => (text += data))
-        const stop = async () => void (child.kill() && (await ended))
-        teardown.add(stop)
-        return { stop, says: (part: string) => expect.poll(() => text, PATIENTLY).toContain(part) }
-      }
-      const urlOf = (number: number) => `http://127.0.0.1:${basePort + number - 1}`
-      const publishAt = (number: number) => {
-        const sekali = new Sekali({ nodes: urlOf(number) })
-        return sekali.publish(event('kept')).finally(() => sekali.close())
-      }
+test.concurrent('`start` grows the data of one node, and remembers who was removed', async ({
+  expect,
+  directory,
+  ports,
+  teardown,
+}) => {
+  if (IS_FULL) unpack(RELEASE, 'store', directory)
+  const { basePort } = ports
+  const common = ['--data', directory, '--base-port', String(basePort)]
+  const start = (...more: string[]) => {
+    const child = spawn(process.execPath, [
+      path.join(ROOT, 'cluster', 'commands', 'start.ts'),
+      ...common,
+      ...more,
+    ])
+    const ended = once(child, 'close')
+    let text = ''
+    child.stdout.on('data', (data) => (text += data))
+    const stop = async () => void (child.kill() && (await ended))
+    teardown.add(stop)
+    return { stop, says: (part: string) => expect.poll(() => text, PATIENTLY).toContain(part) }
+  }
+  const urlOf = (number: number) => `http://127.0.0.1:${basePort + number - 1}`
+  const publishAt = (number: number) => {
+    const sekali = new Sekali({ nodes: urlOf(number) })
+    return sekali.publish(event('kept')).finally(() => sekali.close())
+  }
 
-      const one = start('--nodes', '1')
-      await one.says('n1 leads')
-      const first = await publishAt(1)
-      await one.stop()
-      const three = start('--nodes', '3')
-      await three.says('The voters are now n1, n2, n3.')
-      await three.stop()
-      const five = start('--nodes', '5')
-      await five.says('The voters are now n1, n2, n3, n4, n5.')
-      for (const id of ['n1', 'n4']) {
-        expect((await fetch(`${urlOf(2)}/members/${id}`, { method: 'DELETE' })).status).toBe(200)
-        await five.says(`${id} is no member`)
-      }
-      await five.stop()
-      const fewer = await run('start', ...common, '--nodes', '1')
-      const again = start()
-      await again.says(`3 nodes: ${[2, 3, 5].map(urlOf).join('  ')}\n`)
+  const one = start('--nodes', '1')
+  await one.says('n1 leads')
+  const first = await publishAt(1)
+  await one.stop()
+  const three = start('--nodes', '3')
+  await three.says('The voters are now n1, n2, n3.')
+  await three.stop()
+  const five = start('--nodes', '5')
+  await five.says('The voters are now n1, n2, n3, n4, n5.')
+  for (const id of ['n1', 'n4']) {
+    expect((await fetch(`${urlOf(2)}/members/${id}`, { method: 'DELETE' })).status).toBe(200)
+    await five.says(`${id} is no member`)
+  }
+  await five.stop()
+  const fewer = await run('start', ...common, '--nodes', '1')
+  const again = start()
+  await again.says(`3 nodes: ${[2, 3, 5].map(urlOf).join('  ')}\n`)
 
-      expect(fewer).toEqual({ code: 1, text: expect.stringContaining('sekali members remove n5') })
-      expect(await publishAt(5)).toMatchObject({
-        ...{ outcome: 'duplicate', position: first.position },
-      })
-      expect(existsSync(path.join(directory, 'n1', 'state'))).toBe(true)
-    },
-  )
+  expect(fewer).toEqual({ code: 1, text: expect.stringContaining('sekali members remove n5') })
+  expect(await publishAt(5)).toMatchObject({
+    ...{ outcome: 'duplicate', position: first.position },
+  })
+  expect(existsSync(path.join(directory, 'n1', 'state'))).toBe(true)
+})
 
 test('members that lose their disks come back, but never as a cluster of their own', async ({
   expect,
